@@ -1,10 +1,11 @@
 import type { Session } from "./session.js";
+import { encode, type Envelope } from "./wire.js";
 
 const BACKLOG_BYTES = 32 << 20;
 
 /** A worker's replies and errors that wait for credit. The node's open asks bound their number. */
 export class Answers {
-  readonly #queue = new Set<Uint8Array | (() => void)>();
+  readonly #queue = new Set<{ envelope: Envelope; size: number } | (() => void)>();
   #bytes = 0;
 
   constructor(private readonly session: Session) {
@@ -16,11 +17,12 @@ export class Answers {
     return this.#bytes + this.session.overdrawnBytes > BACKLOG_BYTES;
   }
 
-  send(envelope: Uint8Array): void {
+  send(envelope: Envelope): void {
     const { session } = this;
     if (!this.#queue.size && session.spend(envelope, session.state === "ended", true)) return;
-    this.#queue.add(envelope);
-    this.#bytes += envelope.length;
+    const size = encode(envelope).length;
+    this.#queue.add({ envelope, size });
+    this.#bytes += size;
   }
 
   /** Resolves once the answers so far are sent, or the session has ended. */
@@ -29,9 +31,10 @@ export class Answers {
   }
 
   drain(): void {
+    const ended = this.session.state === "ended";
     for (const item of this.#queue) {
       if (typeof item === "function") item();
-      else if (this.session.spend(item, this.session.state === "ended")) this.#bytes -= item.length;
+      else if (this.session.spend(item.envelope, ended)) this.#bytes -= item.size;
       else return;
       this.#queue.delete(item);
     }

@@ -10,6 +10,7 @@ import { encode, type Envelope, GREETED, type Headers, Kind, WATCH_TYPE } from "
 export const MAX_QUEUED = 65_536;
 export const MAX_QUEUED_BYTES = 256 << 20;
 const REPORT_GRACE_MS = 100; // the node's own error says more than a local timeout
+const HEAD_BYTES = 8192; // more than any envelope has beside its payload
 const GOODBYE_MS = 2000;
 
 export interface Message {
@@ -96,12 +97,13 @@ export class Calls {
     this.#drain();
   }
 
-  received([kind, , correlation, first, second, third]: Envelope): void {
+  received(envelope: Envelope): void {
+    const { 0: kind, 2: correlation, 3: first } = envelope;
     if (kind === Kind.credit) return this.#drain();
     if (kind !== Kind.reply && kind !== Kind.error) return;
     const call = typeof correlation === "number" ? this.#open.get(correlation) : undefined;
     if (kind === Kind.error) {
-      const error = errorFromBody([first, second, third]);
+      const error = errorFromBody(envelope.slice(3));
       if (call) this.#fail(call, error);
       if (correlation === null) {
         this.#tells.refused(error);
@@ -155,11 +157,11 @@ export class Calls {
     const session = this.#session;
     if (!session) return false;
     const { type, id, method, headers, payload } = call.message;
-    const envelope = encode(call.isAsk
+    const envelope: Envelope = call.isAsk
       ? [Kind.ask, GREETED, call.number, type, id, method, null, null, timeLeftMs, 0, headers,
         payload]
-      : [Kind.tell, GREETED, null, type, id, method, null, null, 0, 0, headers, payload]);
-    const objection = objectionOf(session, call.message, envelope.length);
+      : [Kind.tell, GREETED, null, type, id, method, null, null, 0, 0, headers, payload];
+    const objection = objectionOf(session, call.message, envelope);
     if (objection) this.#fail(call, objection);
     else if (!session.spend(envelope)) return false;
     else if (call.isAsk) {
@@ -220,12 +222,16 @@ export class Calls {
   }
 }
 
-function objectionOf(session: Session, message: Message, size: number): ShardbusError | undefined {
+function objectionOf(session: Session, message: Message,
+                     envelope: Envelope): ShardbusError | undefined {
   const { limits, features } = session.welcome;
-  if (message.payload.length > session.payloadLimit || size > (limits?.frame_bytes ?? size)
+  const frameBytes = limits?.frame_bytes ?? Infinity;
+  const overflows = message.payload.length + HEAD_BYTES > frameBytes
+    && encode(envelope).length > frameBytes;
+  if (message.payload.length > session.payloadLimit || overflows
       || message.id.length > (limits?.id_bytes ?? Infinity)) {
-    return new ShardbusError("too_large",
-      `a message of ${size} bytes exceeds the node's limits ${JSON.stringify(limits)}`);
+    return new ShardbusError("too_large", `a message of ${encode(envelope).length} bytes exceeds `
+      + `the node's limits ${JSON.stringify(limits)}`);
   }
   if (message.repeats && !features?.includes("lifecycle")) {
     return new ShardbusError("config_mismatch", `${session.endpoint} is too old to deduplicate`);

@@ -1,11 +1,7 @@
-import { Encoder } from "@msgpack/msgpack";
 import { ShardbusError } from "./errors.js";
+import { encode } from "./wire.js";
 
 const MAX_BYTES = 256 << 20;
-const LARGE_BYTES = 1 << 20;
-
-const newEncoder = () => new Encoder({ ignoreUndefined: true });
-let encoder = newEncoder();
 
 export const Effect = { passivate: 0, set: 1, cancel: 2, save: 3 } as const;
 export type EffectBody = [what: number, name: Uint8Array, delayMs: number, periodMs: number,
@@ -72,8 +68,8 @@ export class Changes {
       return null;
     }
     const fields = [version, state, events, erase, tells, reminders, []];
-    const data = encoder.encode(view ? [...fields, view] : fields);
-    if (data.length > LARGE_BYTES) encoder = newEncoder(); // its buffer never shrinks
+    if (view) fields.push(view);
+    const data = encode(fields);
     if (data.length > MAX_BYTES) throw tooLarge(data.length);
     return data;
   }

@@ -2,6 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import { Dealer } from "zeromq";
 import { describe } from "./errors.js";
 import type { Curve } from "./keys.js";
+import { Output } from "./output.js";
 import { type Envelope, FrameReader } from "./wire.js";
 
 const FLUSH_BYTES = 64 << 10;
@@ -20,8 +21,8 @@ export class Connection {
   /** Sends what its owner has gathered. It is called before other envelopes, and before a flush. */
   writeGathered?: () => void;
   readonly #socket: Dealer;
-  #batch: Uint8Array[] = [];
-  #batchBytes = 0;
+  readonly #frame = new Output();
+  #envelopes = 0;
   #maxEnvelopes = 1;
   #maxBytes = FLUSH_BYTES;
   #frames = 0;
@@ -48,14 +49,24 @@ export class Connection {
     this.#maxBytes = Math.min(bytes, FLUSH_BYTES);
   }
 
-  /** An envelope that `overtakes` goes ahead of what has been gathered. */
-  send(envelope: Uint8Array, overtakes = false): void {
+  /**
+   * Returns the envelope's size, or 0 if that is above `maxBytes` and nothing is sent. One that
+   * `overtakes` goes ahead of what has been gathered.
+   */
+  send(envelope: Envelope, overtakes = false, maxBytes = Infinity): number {
     if (!overtakes) this.writeGathered?.();
-    if (this.#batchBytes + envelope.length > this.#maxBytes) this.#sendFrame();
-    this.#batch.push(envelope);
-    this.#batchBytes += envelope.length;
-    if (this.#batch.length >= this.#maxEnvelopes) this.#sendFrame();
+    const frame = this.#frame;
+    const start = frame.position;
+    frame.plain(envelope);
+    const size = frame.position - start;
+    if (size > maxBytes) {
+      frame.position = start;
+      return 0;
+    }
+    if (frame.position > this.#maxBytes) this.#sendFrame(start);
+    if (++this.#envelopes >= this.#maxEnvelopes || size > this.#maxBytes) this.#sendFrame();
     this.flushSoon();
+    return size;
   }
 
   flush(): void {
@@ -83,12 +94,11 @@ export class Connection {
     this.#flushing = false;
   };
 
-  #sendFrame(): void {
-    if (this.#batch.length && !this.#socket.closed) {
-      this.#socket.send(Buffer.concat(this.#batch, this.#batchBytes)).catch(this.#fail);
-    }
-    this.#batch = [];
-    this.#batchBytes = 0;
+  #sendFrame(size = this.#frame.position): void {
+    if (!size) return;
+    const data = this.#frame.take(size);
+    this.#envelopes = 0;
+    if (!this.#socket.closed) this.#socket.send(data).catch(this.#fail);
   }
 
   readonly #fail = (error: unknown): void => {

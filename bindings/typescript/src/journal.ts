@@ -4,6 +4,7 @@ import { Baseline } from "./baseline.js";
 import type { EntityType } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
 import type { Warn } from "./log.js";
+import { equalBytes } from "./output.js";
 import type { Patcher } from "./patcher.js";
 import { copyOf, differenceOf } from "./trees.js";
 import { unpack, write } from "./values.js";
@@ -109,7 +110,7 @@ export class Journal {
       return isPatch ? null : data;
     }
     const state = this.save();
-    if (!state || this.#stored && Buffer.compare(state, this.#stored) === 0) return null;
+    if (!state || this.#stored && equalBytes(state, this.#stored)) return null;
     this.revision++;
     return this.#stored = state;
   }
@@ -129,7 +130,7 @@ export class Journal {
   isUnchanged(): boolean {
     try {
       if (this.#patcher) return !this.#patcher.follow(this.state);
-      return !!this.#stored && Buffer.compare(this.save()!, this.#stored) === 0;
+      return !!this.#stored && equalBytes(this.save()!, this.#stored);
     } catch {
       return false; // the stored one could be saved
     }

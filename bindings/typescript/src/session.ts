@@ -1,7 +1,7 @@
 import { Connection, type HandshakeFault } from "./connection.js";
 import { ShardbusError } from "./errors.js";
 import type { Curve } from "./keys.js";
-import { type Credit, encode, type Envelope, Kind, PAYLOAD_BYTES, type Welcome } from "./wire.js";
+import { type Credit, type Envelope, Kind, PAYLOAD_BYTES, type Welcome } from "./wire.js";
 
 const HELLO_INTERVAL_MS = 1000;
 const HELLO_ATTEMPTS = 3;
@@ -75,23 +75,23 @@ export class Session {
 
   /** Sends an envelope that has no correlation and needs no credit. */
   send(kind: number, ...body: unknown[]): void {
-    this.connection.send(encode([kind, 0, null, ...body]));
+    this.connection.send([kind, 0, null, ...body]);
   }
 
   /** Cancels an ask that was sent, if the node is able to. */
   withdraw(correlation: number, type: string, id: Uint8Array): void {
-    if (this.hasCalls) this.connection.send(encode([Kind.withdraw, 0, correlation, type, id]));
+    if (this.hasCalls) this.connection.send([Kind.withdraw, 0, correlation, type, id]);
   }
 
   /** Sends the envelope if there is credit for it, or regardless with `overdraw`. */
-  spend(envelope: Uint8Array, overdraw = false, overtakes = false): boolean {
-    const [credit, spent] = [this.#credit, this.#spent];
-    if (!overdraw && (spent[0] >= credit[0] || spent[1] + envelope.length > credit[1])) {
-      return false;
-    }
+  spend(envelope: Envelope, overdraw = false, overtakes = false): boolean {
+    const spent = this.#spent;
+    if (!overdraw && spent[0] >= this.#credit[0]) return false;
+    const size = this.connection.send(envelope, overtakes,
+      overdraw ? Infinity : this.#credit[1] - spent[1]);
+    if (!size) return false;
     spent[0]++;
-    spent[1] += envelope.length;
-    this.connection.send(envelope, overtakes);
+    spent[1] += size;
     return true;
   }
 
@@ -123,7 +123,7 @@ export class Session {
   }
 
   #receive(envelope: Envelope, size: number): void {
-    const [kind, , , first, second] = envelope;
+    const { 0: kind, 3: first, 4: second } = envelope;
     this.#silentMs = 0;
     if (kind === Kind.welcome) return this.#open(first as Welcome);
     if (kind === (this.state === "open" ? Kind.noSession : Kind.reject)) {

@@ -12,7 +12,7 @@ import { bodyOfError, Rejected } from "./rejected.js";
 import { StateGuard } from "./state-guard.js";
 import { TurnRoute } from "./turn-route.js";
 import { read, write } from "./values.js";
-import { encode, type Headers, Kind } from "./wire.js";
+import { type Envelope, type Headers, Kind } from "./wire.js";
 import { Work } from "./work.js";
 
 export const Outcome = {
@@ -477,8 +477,8 @@ function isThenable(value: unknown): boolean {
   return typeof (value as { then?: unknown } | null | undefined)?.then === "function";
 }
 
-function envelopeOf(correlation: unknown, answer: Uint8Array | ShardbusError): Uint8Array {
-  return encode(answer instanceof ShardbusError
+function envelopeOf(correlation: unknown, answer: Uint8Array | ShardbusError): Envelope {
+  return answer instanceof ShardbusError
     ? [Kind.error, 0, correlation, ...bodyOfError(answer)]
-    : [Kind.reply, 0, correlation, answer]);
+    : [Kind.reply, 0, correlation, answer];
 }

@@ -1,6 +1,6 @@
 // Envelopes (lib/wire/PROTOCOL.md).
 
-import { Encoder } from "@msgpack/msgpack";
+import { Output } from "./output.js";
 
 export const Kind = {
   tell: 1, ask: 2, reply: 3, error: 4, hello: 10, welcome: 11, reject: 12, noSession: 13,
@@ -26,10 +26,25 @@ export interface Welcome {
   features?: string[];
 }
 
-const encoder = new Encoder({ ignoreUndefined: true });
+export function encode(items: unknown[]): Uint8Array {
+  const output = Output.borrow();
+  output.plain(items);
+  return Output.finish(output);
+}
 
-export function encode(envelope: Envelope): Uint8Array {
-  return encoder.encode(envelope);
+// The names of types, methods and fields recur. A known one needs no decoding and no new hash.
+const NAME_BYTES = 24;
+const NAMES = new Array<string>(1024).fill("");
+
+function nameAt(data: Buffer, start: number, size: number): string {
+  let hash = 0;
+  for (let at = 0; at < size; at++) hash = (hash * 31 + data[start + at]!) & NAMES.length - 1;
+  const known = NAMES[hash]!;
+  let same = known.length === size;
+  for (let at = 0; same && at < size; at++) {
+    same = known.charCodeAt(at) === data[start + at] && data[start + at]! < 0x80;
+  }
+  return same ? known : NAMES[hash] = data.toString("utf8", start, start + size);
 }
 
 /**
@@ -72,7 +87,9 @@ export class FrameReader {
   }
 
   #unsigned(size: number): number {
-    return this.frame.readUIntBE(this.#advance(size), size);
+    let value = 0;
+    for (let at = this.#advance(size); size--; at++) value = value * 256 + this.frame[at]!;
+    return value;
   }
 
   protected bytes(size: number): Buffer {
@@ -80,7 +97,9 @@ export class FrameReader {
   }
 
   protected text(size: number): unknown {
-    return this.frame.toString("utf8", this.#advance(size), this.position);
+    const start = this.#advance(size);
+    return size <= NAME_BYTES ? nameAt(this.frame, start, size)
+      : this.frame.toString("utf8", start, this.position);
   }
 
   protected extension(size: number): unknown {
@@ -89,8 +108,8 @@ export class FrameReader {
   }
 
   #array(length: number): unknown[] {
-    const items = [];
-    while (items.length < length) items.push(this.read());
+    const items = new Array<unknown>(Math.min(length, 16)); // the length may be a lie
+    for (let index = 0; index < length; index++) items[index] = this.read();
     return items;
   }
 

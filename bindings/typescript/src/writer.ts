@@ -71,7 +71,7 @@ export class Writer {
   conversions?: Map<string, () => string>;
   /** The node would take a part of the value for an edit. */
   wroteEdit = false;
-  readonly #output = new Output();
+  readonly #output = Output.borrow();
   readonly #path: Path;
   readonly #exact: boolean;
   #sortedSets = 0; // around the current value
@@ -84,10 +84,11 @@ export class Writer {
     this.#exact = rules.use !== "sent";
   }
 
+  /** After this, the writer can write nothing more. */
   pack(value: unknown): Uint8Array {
     this.#write(value, this.rules.form);
-    const data = this.#output.since(0);
-    return new Uint8Array(this.#output.marked ? sign(data) : data);
+    const output = this.#output;
+    return output.marked ? new Uint8Array(sign(output.since(0))) : Output.finish(output);
   }
 
   /** What was written needs a signature. */
