@@ -187,7 +187,7 @@ export class Activation {
     this.host.slot.proceed(turn);
   }
 
-  #finished({ request, readOnly }: Turn, [outcome, data]: Report): void {
+  #finished({ request, readOnly }: Turn, { 0: outcome, 1: data }: Report): void {
     if (request.kind === "deactivate") {
       if (outcome === Outcome.failed && request.reason === 0) {
         this.host.loss ??= `${this.label} was not saved: ${String(data)}`;

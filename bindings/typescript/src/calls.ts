@@ -4,6 +4,8 @@ import { Numbered } from "./numbered.js";
 import { errorFromBody } from "./rejected.js";
 import type { Session } from "./session.js";
 import { TellLedger } from "./tell-ledger.js";
+import { type Timed, Timeouts } from "./timeouts.js";
+import { read, type Rules } from "./values.js";
 import { Condition, onAbort } from "./waiting.js";
 import { encode, type Envelope, GREETED, type Headers, Kind, WATCH_TYPE } from "./wire.js";
 
@@ -23,15 +25,15 @@ export interface Message {
   repeats?: boolean;
 }
 
-interface Call {
+interface Call extends Timed<Call> {
   message: Message;
   number: number;
   isAsk: boolean;
-  deadline: number;
+  /** Without them, the reply stays packed. */
+  rules?: Rules;
   sentOn?: Session;
-  timer?: NodeJS.Timeout;
   unlisten?: () => void;
-  resolve(payload?: Uint8Array): void;
+  resolve(reply?: unknown): void;
   reject(error: unknown): void;
 }
 
@@ -41,6 +43,8 @@ export class Calls {
   readonly #open = new Numbered<Call>();
   readonly #changed = new Condition();
   readonly #tells = new TellLedger(() => this.#changed.notify());
+  readonly #timeouts = new Timeouts<Call>((call) => this.#expire(call));
+  readonly #graces = new Timeouts<Call>((call) => this.#giveUp(call));
   #session?: Session; // unless it takes no new messages
   #queuedBytes = 0;
   #numbers = 0;
@@ -52,14 +56,26 @@ export class Calls {
   /** An ask resolves to its reply. A tell resolves once it is sent. */
   submit(message: Message, isAsk: boolean, timeoutMs: number,
          signal?: AbortSignal): Promise<Uint8Array | undefined> {
+    return this.#submit(message, isAsk, timeoutMs, signal) as Promise<Uint8Array | undefined>;
+  }
+
+  /** Resolves to the decoded reply, which saves the caller a second promise. */
+  askFor(rules: Rules, message: Message, timeoutMs: number,
+         signal?: AbortSignal): Promise<unknown> {
+    return this.#submit(message, true, timeoutMs, signal, rules);
+  }
+
+  #submit(message: Message, isAsk: boolean, timeoutMs: number, signal?: AbortSignal,
+          rules?: Rules): Promise<unknown> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       if (this.#stopped) throw this.#stopped;
       const deadline = performance.now() + timeoutMs;
-      const call: Call = { message, number: ++this.#numbers, isAsk, deadline, resolve, reject };
+      const call: Call = { message, number: ++this.#numbers, isAsk, deadline, resolve, reject,
+        rules, sentOn: undefined, unlisten: undefined, group: undefined, index: 0 };
       if (this.#queued.size || !this.#send(call, timeoutMs)) this.#enqueue(call);
       else if (!this.#open.get(call.number)) return;
-      call.timer = setTimeout(this.#expire, timeoutMs, call);
+      this.#timeouts.add(call, timeoutMs);
       if (signal) call.unlisten = onAbort(signal, () => this.#cancel(call, signal.reason));
     });
   }
@@ -111,7 +127,11 @@ export class Calls {
       }
     } else if (call) {
       this.#forget(call);
-      call.resolve(first as Uint8Array | undefined);
+      try {
+        call.resolve(call.rules ? read(first as Uint8Array | undefined, call.rules) : first);
+      } catch (error) {
+        call.reject(error);
+      }
     }
     this.#changed.notify();
   }
@@ -178,12 +198,16 @@ export class Calls {
     return true;
   }
 
-  readonly #expire = (call: Call): void => {
+  #expire(call: Call): void {
     if (this.#queued.has(call)) return this.#withdraw(call, this.#notSent(call));
+    this.#graces.add(call, REPORT_GRACE_MS);
+  }
+
+  #giveUp(call: Call): void {
     const { type, method } = call.message;
-    call.timer = setTimeout(() => this.#withdraw(call, new ShardbusError("timeout",
-      `no reply from ${type}.${method} in time; it may still take effect`)), REPORT_GRACE_MS);
-  };
+    this.#withdraw(call, new ShardbusError("timeout",
+      `no reply from ${type}.${method} in time; it may still take effect`));
+  }
 
   #notSent({ isAsk, message }: Call): ShardbusError {
     const why = this.#session ? "the node is applying backpressure" : "no node is connected";
@@ -211,7 +235,7 @@ export class Calls {
   #forget(call: Call): void {
     if (!this.#open.delete(call.number)) this.#dequeue(call);
     else if (call.message.type === WATCH_TYPE) this.#polls--;
-    clearTimeout(call.timer);
+    Timeouts.remove(call);
     call.unlisten?.();
   }
 

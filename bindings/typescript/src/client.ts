@@ -54,6 +54,7 @@ export class Client implements AsyncDisposable {
       reads: new Reads(calls, this.#dialer),
       retry: typeof options.retry === "object" ? completePolicy(options.retry) : options.retry,
       ask: (message, timeoutMs, signal) => calls.submit(message, true, timeoutMs, signal),
+      askFor: calls.askFor.bind(calls),
       tell: (message, timeoutMs, signal) => calls.submit(message, false, timeoutMs, signal),
     };
   }

@@ -20,6 +20,8 @@ export interface ConnectionEvents {
 export class Connection {
   /** Sends what its owner has gathered. It is called before other envelopes, and before a flush. */
   writeGathered?: () => void;
+  /** When the frame that is being read arrived, on the clock of `performance.now`. */
+  receivedAt = 0;
   readonly #socket: Dealer;
   readonly #frame = new Output();
   #envelopes = 0;
@@ -109,6 +111,7 @@ export class Connection {
     for await (const [frame] of this.#socket) {
       this.#frames++;
       if (!frame) continue;
+      this.receivedAt = performance.now();
       const reader = new FrameReader(frame);
       while (reader.position < frame.length && !this.#socket.closed) {
         const start = reader.position;

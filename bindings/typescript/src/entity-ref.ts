@@ -5,7 +5,7 @@ import type { Reads } from "./reads.js";
 import type { Rejected } from "./rejected.js";
 import { retrying, type RetryPolicy } from "./retry.js";
 import type { ValueOf } from "./shape.js";
-import { read, type Rules, rulesFor, write } from "./values.js";
+import { PLAIN, read, type Rules, rulesFor, write } from "./values.js";
 import { Watch, type WatchOptions } from "./watch.js";
 import { type Headers, PAYLOAD_BYTES } from "./wire.js";
 import { unowned } from "./work.js";
@@ -56,6 +56,9 @@ export interface Route {
   /** Cancels an ask that begins now, as its own signal does. */
   readonly signal?: AbortSignal;
   ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined>;
+  /** Like `ask`, but resolves to the decoded reply. */
+  askFor?(rules: Rules, message: Message, timeoutMs: number,
+          signal?: AbortSignal): Promise<unknown>;
   /** Throws if it refuses the message at once. */
   tell(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<unknown>;
   /** May return the rejection for a tell that was refused at once. */
@@ -164,7 +167,15 @@ export class EntityRef<Methods = AnyMethods> {
     return this.#ask("$passivate", null, options) as Promise<boolean>;
   }
 
-  async #ask(method: string, payload: unknown, options: AskOptions = {}): Promise<unknown> {
+  #ask(method: string, payload: unknown, options: AskOptions = {}): Promise<unknown> {
+    try {
+      return this.#startAsk(method, payload, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  #startAsk(method: string, payload: unknown, options: AskOptions): Promise<unknown> {
     const route = this.#route;
     const { signal: own, retry = route.retry } = options;
     const signal = own && route.signal ? AbortSignal.any([own, route.signal]) : own ?? route.signal;
@@ -175,10 +186,11 @@ export class EntityRef<Methods = AnyMethods> {
       if (timeoutMs <= 0) throw new ShardbusError("expired", "this handler's caller has given up");
     }
     const rules = this.#replyRules(method, options.replyShape);
-    return read(await (retry && !this.type.startsWith("$") // those are not deduplicated
+    if (!retry && route.askFor) return route.askFor(rules ?? PLAIN, message, timeoutMs, signal);
+    return (retry && !this.type.startsWith("$") // those are not deduplicated
       ? retrying((again, left) => route.ask(again, left, signal), message,
         retry === true ? {} : retry, timeoutMs, signal)
-      : route.ask(message, timeoutMs, signal)), rules);
+      : route.ask(message, timeoutMs, signal)).then((reply) => read(reply, rules));
   }
 
   #replyRules(method: string, shape: unknown): Rules | undefined {

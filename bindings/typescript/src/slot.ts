@@ -6,7 +6,7 @@ import { unowned } from "./work.js";
 /** After so long, handlers pause so that input, such as the recall of their calls, can be read. */
 const SLICE_MS = 2;
 const SLOW_MS = 1;
-const DECAY = 0.8;
+const DECAY = 0.5;
 
 /**
  * The event loop as the worker's only slot (lib/wire/SLOTS.md). A turn holds it until it ends, or
@@ -84,8 +84,11 @@ export class Slot {
       return;
     }
     // Nothing can be sent while a handler computes.
-    if ((this.#peakMs.get(turn.code) ?? SLOW_MS) >= SLOW_MS) this.reports.flush();
-    turn.began = performance.now();
+    if ((this.#peakMs.get(turn.code) ?? SLOW_MS) >= SLOW_MS) {
+      this.reports.flush();
+      this.#now = performance.now();
+    }
+    turn.began = this.#now;
     this.#holder = turn;
     activation.startNext();
   }
@@ -111,7 +114,8 @@ export class Slot {
   };
 
   #learn({ code, began }: Turn): void {
-    const peak = Math.max(this.#now - began, DECAY * (this.#peakMs.get(code) ?? 0));
-    this.#peakMs.set(code, peak < SLOW_MS ? 0 : peak);
+    const before = this.#peakMs.get(code);
+    const peak = Math.max(this.#now - began, DECAY * (before ?? 0));
+    if (before !== 0 || peak >= SLOW_MS) this.#peakMs.set(code, peak < SLOW_MS ? 0 : peak);
   }
 }

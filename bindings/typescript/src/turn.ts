@@ -61,12 +61,13 @@ export class Turn {
   #ran = false;
   #report = DONE;
   #refusal?: ShardbusError;
-  readonly #received = performance.now();
-  readonly #heldAnswers: [correlation: unknown, answer: Uint8Array | ShardbusError][] = [];
+  readonly #received: number;
+  #heldAnswers?: { correlation: unknown; answer: Uint8Array | ShardbusError }[];
   readonly #refusedTells: ShardbusError[] = [];
 
   constructor(readonly activation: Activation, readonly number: number, readonly request: Request) {
     const { durable, handlers, cancellable } = activation.type;
+    this.#received = activation.host.session.connection.receivedAt;
     if (durable) this.changes = new Changes();
     if (durable) this.#work = new Work(this);
     const calls = request.kind === "invoke" ? request.calls : undefined;
@@ -457,13 +458,17 @@ export class Turn {
   #answer(correlation: unknown, answer: Uint8Array | ShardbusError): void {
     if (correlation === null && answer instanceof ShardbusError) this.#refusedTells.push(answer);
     if (correlation === null || this.activation.discarded) return;
-    if (this.changes) this.#heldAnswers.push([correlation, answer]);
-    else this.activation.host.answers.send(envelopeOf(correlation, answer));
+    if (!this.changes) this.activation.host.answers.send(envelopeOf(correlation, answer));
+    else if (this.#heldAnswers) this.#heldAnswers.push({ correlation, answer });
+    else this.#heldAnswers = [{ correlation, answer }]; // a push would reserve room for 17
   }
 
   /** A durable turn's answers must precede its report, so they do not wait for credit. */
   #releaseAnswers(undoneBy?: string): void {
-    for (const [correlation, answer] of this.#heldAnswers.splice(0)) {
+    const held = this.#heldAnswers;
+    if (!held) return;
+    this.#heldAnswers = undefined;
+    for (const { correlation, answer } of held) {
       const final = answer instanceof ShardbusError || undoneBy === undefined ? answer
         : new ShardbusError("handler_failed", undoneBy);
       if (!this.activation.discarded) {

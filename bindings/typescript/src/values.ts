@@ -4,6 +4,7 @@ import { Builder } from "./builder.js";
 import { describe, ShardbusError } from "./errors.js";
 import { Reader } from "./reader.js";
 import { type Form, formOf, UNDECLARED } from "./shape.js";
+import { encode } from "./wire.js";
 import { Writer } from "./writer.js";
 
 /** A value that is moved or stored must come back as it is. */
@@ -24,9 +25,25 @@ export function rulesFor(root: string, use: Use, shape?: unknown, strict = false
     : { root, use, form: formOf(shape), strict: true };
 }
 
-const PLAIN = rulesFor("value", "sent");
+export const PLAIN = rulesFor("value", "sent");
+
+/** A scalar in such a message has nothing to check or rebuild. */
+const isAsSent = ({ use, form }: Rules) => use === "sent" && form === UNDECLARED;
+const isScalar = (value: unknown) => typeof value === "number" || typeof value === "boolean"
+  || value === null || value === undefined || typeof value === "string" && value.isWellFormed();
+
+/** Returns undefined unless the data is one unsigned integer of up to 32 bits. */
+function countIn(packed: Uint8Array): number | undefined {
+  const tag = packed[0]!;
+  if (packed.length === 1) return tag < 0x80 ? tag : undefined;
+  if (tag < 0xcc || tag > 0xce || packed.length !== 1 + (1 << tag - 0xcc)) return undefined;
+  let count = 0;
+  for (let at = 1; at < packed.length; at++) count = count * 256 + packed[at]!;
+  return count;
+}
 
 export function write(value: unknown, rules = PLAIN): Uint8Array {
+  if (isAsSent(rules) && isScalar(value)) return encode(value);
   const writer = new Writer(rules);
   const packed = writer.pack(value);
   if (writer.loss) throw writer.loss;
@@ -37,9 +54,12 @@ export function read(packed: Uint8Array | null | undefined, rules = PLAIN,
                      initial?: unknown): unknown {
   try {
     if (!packed?.length) return new Builder(rules, true).build(null, rules.form);
+    const count = isAsSent(rules) ? countIn(packed) : undefined;
+    if (count !== undefined) return count;
     const reader = new Reader(packed, rules.use !== "sent");
     const value = reader.read();
     if (reader.position < packed.length) throw new RangeError("more bytes follow the value");
+    if (reader.plain && isAsSent(rules) && !rules.strict) return value;
     return new Builder(rules, reader.plain).build(value, rules.form, initial);
   } catch (error) {
     if (error instanceof ShardbusError) throw error;

@@ -26,9 +26,9 @@ export interface Welcome {
   features?: string[];
 }
 
-export function encode(items: unknown[]): Uint8Array {
+export function encode(value: unknown): Uint8Array {
   const output = Output.borrow();
-  output.plain(items);
+  output.plain(value);
   return Output.finish(output);
 }
 
