@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { decode, encode } from "@msgpack/msgpack";
 import {
-  Client, type Context, defineEntity, type EntityType, pack, shape, ShardbusError,
+  Client, type Context, defineEntity, type EntityType, pack, Rejected, shape, ShardbusError,
   UndeliveredError, unpack, Worker,
 } from "shardbus";
 import { Dealer } from "zeromq";
@@ -56,6 +56,56 @@ await test("thousands of open asks each get their own reply", async () => {
   } });
   await hosting([echo], async () => assert.deepEqual(await Promise.all(numbers.map(
     (number) => client.entity(echo, String(number)).ask("echo", number, LONG))), numbers));
+});
+
+await test("calls that travel together keep their own outcomes", async () => {
+  const mixed = defineEntity("mixed", {
+    persistence: "state", maxConcurrency: 2, redelivery: {},
+    state: () => ({ total: 0 }),
+    handlers: {
+      add({ state }, step: number) {
+        if (step === 10) return new Rejected("before");
+        state.total++;
+        if (step === 20) return new Rejected("after");
+        if (step === 30) throw new Error("on purpose");
+        return step === 40 ? setTimeout(20, state.total) : state.total;
+      },
+    },
+    queries: { get: ({ state }) => state.total },
+  });
+  const errors = new Map([[10, "rejected"], [20, "rejected"], [30, "handler_failed"]]);
+  const steps = Array.from({ length: 600 }, (_, index) => index % 200);
+  await hosting([mixed], async () => {
+    const results = await Promise.all(steps.map((step) => client.entity("mixed", "m")
+      .ask(step % 7 ? "add" : "get", step, LONG).catch(({ code }: ShardbusError) => code)));
+    let total = 0;
+    assert.deepEqual(results,
+      steps.map((step) => errors.get(step) ?? (step % 7 ? ++total : total)));
+  });
+});
+
+await test("a cancelled handler counts against the limit until its work has ended", async () => {
+  const callers = Array.from({ length: 5 }, () => new AbortController());
+  const order: string[] = [];
+  const limited = defineEntity("limited", {
+    maxConcurrency: 1, cancellable: ["work"],
+    handlers: {
+      async work({ signal }, caller: number) {
+        order.push("start");
+        callers[caller]!.abort();
+        await once(signal, "abort");
+        await client.entity("echo", "e").ask("echo", 0, LONG);
+        order.push("end");
+      },
+      last: () => order,
+    },
+  });
+  await hosting([limited], async () => {
+    await Promise.allSettled(callers.map(({ signal }, caller) =>
+      client.entity(limited, String(caller)).ask("work", caller, { signal, ...LONG })));
+    assert.deepEqual(await client.entity(limited, "z").ask("last", undefined, LONG),
+      callers.flatMap(() => ["start", "end"]));
+  });
 });
 
 await test("an unknown error number survives", () => {

@@ -216,6 +216,16 @@ async function calling(t: TestContext) {
   return { entity: client.entity("t", "e"), answer };
 }
 
+await test("asks that share a timer end one by one", async (t) => {
+  const { entity } = await calling(t);
+  t.mock.method(performance, "now", () => 1);
+  const first = new AbortController();
+  const ends = [first.signal, undefined, undefined].map((signal) => assert.rejects(
+    entity.ask("get", 0, { timeoutMs: 1, signal }), signal ? /AbortError/ : { code: "timeout" }));
+  first.abort();
+  await Promise.all(ends);
+});
+
 await test("only a valid time to retry is exposed", async (t) => {
   const { entity, answer } = await calling(t);
   for (const given of [400, -1, 0.5, "400", null, 25 * HOUR_MS]) {
