@@ -144,12 +144,15 @@ export class Activation {
       (error: unknown) => this.#report(turn, turn.fail(error)));
   }
 
-  /** Tells the node that the queued turns are waiting for something other than the slot. */
+  /**
+   * Tells the node that the queued turns are waiting for something other than the slot. The rest
+   * of a run has no slot of its own: each inherits that of the turn before it.
+   */
   releaseQueued(): void {
     const queue = this.#queue;
-    for (let at = queue.findLastIndex((turn) => turn.released) + 1; at < queue.length; at++) {
-      this.host.reports.release(queue[at]!, 0);
-    }
+    if (queue[0] && !this.#running.length) this.host.reports.release(queue[0], 0);
+    const from = queue.findLastIndex((turn) => turn.released || !overlaps(turn)) + 1;
+    for (let at = from; at < queue.length; at++) this.host.reports.release(queue[at]!, 0);
   }
 
   #giveBack(): void {

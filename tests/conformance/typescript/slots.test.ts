@@ -123,7 +123,7 @@ for (const [last, error] of [[FAILED, new Error()], [REFUSED, new Rejected("no")
     assert.deepEqual(await node.outcomes(8),
       [DONE, DONE, DONE, DONE, EXPIRED, DONE, last, SKIPPED]);
     assert.deepEqual(replies(), [1, 1, 2, 3]);
-    assert.deepEqual(node.released, [4, 5, 6, 7, 8]);
+    assert.deepEqual(node.released, [4]);
   });
 }
 
