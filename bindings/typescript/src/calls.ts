@@ -4,12 +4,15 @@ import { Numbered } from "./numbered.js";
 import { errorFromBody } from "./rejected.js";
 import type { Session } from "./session.js";
 import { TellLedger } from "./tell-ledger.js";
+import { type Timed, Timeouts } from "./timeouts.js";
+import { read, type Rules } from "./values.js";
 import { Condition, onAbort } from "./waiting.js";
 import { encode, type Envelope, GREETED, type Headers, Kind, WATCH_TYPE } from "./wire.js";
 
 export const MAX_QUEUED = 65_536;
 export const MAX_QUEUED_BYTES = 256 << 20;
 const REPORT_GRACE_MS = 100; // the node's own error says more than a local timeout
+const HEAD_BYTES = 8192; // more than any envelope has beside its payload
 const GOODBYE_MS = 2000;
 
 export interface Message {
@@ -22,15 +25,15 @@ export interface Message {
   repeats?: boolean;
 }
 
-interface Call {
+interface Call extends Timed<Call> {
   message: Message;
   number: number;
   isAsk: boolean;
-  deadline: number;
+  /** Without them, the reply stays packed. */
+  rules?: Rules;
   sentOn?: Session;
-  timer?: NodeJS.Timeout;
   unlisten?: () => void;
-  resolve(payload?: Uint8Array): void;
+  resolve(reply?: unknown): void;
   reject(error: unknown): void;
 }
 
@@ -40,6 +43,8 @@ export class Calls {
   readonly #open = new Numbered<Call>();
   readonly #changed = new Condition();
   readonly #tells = new TellLedger(() => this.#changed.notify());
+  readonly #timeouts = new Timeouts<Call>((call) => this.#expire(call));
+  readonly #graces = new Timeouts<Call>((call) => this.#giveUp(call));
   #session?: Session; // unless it takes no new messages
   #queuedBytes = 0;
   #numbers = 0;
@@ -51,14 +56,26 @@ export class Calls {
   /** An ask resolves to its reply. A tell resolves once it is sent. */
   submit(message: Message, isAsk: boolean, timeoutMs: number,
          signal?: AbortSignal): Promise<Uint8Array | undefined> {
+    return this.#submit(message, isAsk, timeoutMs, signal) as Promise<Uint8Array | undefined>;
+  }
+
+  /** Resolves to the decoded reply, which saves the caller a second promise. */
+  askFor(rules: Rules, message: Message, timeoutMs: number,
+         signal?: AbortSignal): Promise<unknown> {
+    return this.#submit(message, true, timeoutMs, signal, rules);
+  }
+
+  #submit(message: Message, isAsk: boolean, timeoutMs: number, signal?: AbortSignal,
+          rules?: Rules): Promise<unknown> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       if (this.#stopped) throw this.#stopped;
       const deadline = performance.now() + timeoutMs;
-      const call: Call = { message, number: ++this.#numbers, isAsk, deadline, resolve, reject };
+      const call: Call = { message, number: ++this.#numbers, isAsk, deadline, resolve, reject,
+        rules, sentOn: undefined, unlisten: undefined, group: undefined, index: 0 };
       if (this.#queued.size || !this.#send(call, timeoutMs)) this.#enqueue(call);
       else if (!this.#open.get(call.number)) return;
-      call.timer = setTimeout(this.#expire, timeoutMs, call);
+      this.#timeouts.add(call, timeoutMs);
       if (signal) call.unlisten = onAbort(signal, () => this.#cancel(call, signal.reason));
     });
   }
@@ -96,12 +113,13 @@ export class Calls {
     this.#drain();
   }
 
-  received([kind, , correlation, first, second, third]: Envelope): void {
+  received(envelope: Envelope): void {
+    const { 0: kind, 2: correlation, 3: first } = envelope;
     if (kind === Kind.credit) return this.#drain();
     if (kind !== Kind.reply && kind !== Kind.error) return;
     const call = typeof correlation === "number" ? this.#open.get(correlation) : undefined;
     if (kind === Kind.error) {
-      const error = errorFromBody([first, second, third]);
+      const error = errorFromBody(envelope.slice(3));
       if (call) this.#fail(call, error);
       if (correlation === null) {
         this.#tells.refused(error);
@@ -109,7 +127,11 @@ export class Calls {
       }
     } else if (call) {
       this.#forget(call);
-      call.resolve(first as Uint8Array | undefined);
+      try {
+        call.resolve(call.rules ? read(first as Uint8Array | undefined, call.rules) : first);
+      } catch (error) {
+        call.reject(error);
+      }
     }
     this.#changed.notify();
   }
@@ -155,11 +177,11 @@ export class Calls {
     const session = this.#session;
     if (!session) return false;
     const { type, id, method, headers, payload } = call.message;
-    const envelope = encode(call.isAsk
+    const envelope: Envelope = call.isAsk
       ? [Kind.ask, GREETED, call.number, type, id, method, null, null, timeLeftMs, 0, headers,
         payload]
-      : [Kind.tell, GREETED, null, type, id, method, null, null, 0, 0, headers, payload]);
-    const objection = objectionOf(session, call.message, envelope.length);
+      : [Kind.tell, GREETED, null, type, id, method, null, null, 0, 0, headers, payload];
+    const objection = objectionOf(session, call.message, envelope);
     if (objection) this.#fail(call, objection);
     else if (!session.spend(envelope)) return false;
     else if (call.isAsk) {
@@ -176,12 +198,16 @@ export class Calls {
     return true;
   }
 
-  readonly #expire = (call: Call): void => {
+  #expire(call: Call): void {
     if (this.#queued.has(call)) return this.#withdraw(call, this.#notSent(call));
+    this.#graces.add(call, REPORT_GRACE_MS);
+  }
+
+  #giveUp(call: Call): void {
     const { type, method } = call.message;
-    call.timer = setTimeout(() => this.#withdraw(call, new ShardbusError("timeout",
-      `no reply from ${type}.${method} in time; it may still take effect`)), REPORT_GRACE_MS);
-  };
+    this.#withdraw(call, new ShardbusError("timeout",
+      `no reply from ${type}.${method} in time; it may still take effect`));
+  }
 
   #notSent({ isAsk, message }: Call): ShardbusError {
     const why = this.#session ? "the node is applying backpressure" : "no node is connected";
@@ -209,7 +235,7 @@ export class Calls {
   #forget(call: Call): void {
     if (!this.#open.delete(call.number)) this.#dequeue(call);
     else if (call.message.type === WATCH_TYPE) this.#polls--;
-    clearTimeout(call.timer);
+    Timeouts.remove(call);
     call.unlisten?.();
   }
 
@@ -220,12 +246,16 @@ export class Calls {
   }
 }
 
-function objectionOf(session: Session, message: Message, size: number): ShardbusError | undefined {
+function objectionOf(session: Session, message: Message,
+                     envelope: Envelope): ShardbusError | undefined {
   const { limits, features } = session.welcome;
-  if (message.payload.length > session.payloadLimit || size > (limits?.frame_bytes ?? size)
+  const frameBytes = limits?.frame_bytes ?? Infinity;
+  const overflows = message.payload.length + HEAD_BYTES > frameBytes
+    && encode(envelope).length > frameBytes;
+  if (message.payload.length > session.payloadLimit || overflows
       || message.id.length > (limits?.id_bytes ?? Infinity)) {
-    return new ShardbusError("too_large",
-      `a message of ${size} bytes exceeds the node's limits ${JSON.stringify(limits)}`);
+    return new ShardbusError("too_large", `a message of ${encode(envelope).length} bytes exceeds `
+      + `the node's limits ${JSON.stringify(limits)}`);
   }
   if (message.repeats && !features?.includes("lifecycle")) {
     return new ShardbusError("config_mismatch", `${session.endpoint} is too old to deduplicate`);

@@ -2,11 +2,11 @@ import { setImmediate } from "node:timers/promises";
 import { Dealer } from "zeromq";
 import { describe } from "./errors.js";
 import type { Curve } from "./keys.js";
+import { Output } from "./output.js";
 import { type Envelope, FrameReader } from "./wire.js";
 
 const FLUSH_BYTES = 64 << 10;
-// With smaller frames, the node works on one while the next is being filled.
-const FLUSH_ENVELOPES = 64;
+const FLUSH_ENVELOPES = 1024;
 
 /** How ZeroMQ's own handshake failed (lib/wire/SECURITY.md). */
 export type HandshakeFault = "auth" | "unclear";
@@ -18,12 +18,17 @@ export interface ConnectionEvents {
 
 /** One TCP connection. What is sent during one task of the event loop shares frames. */
 export class Connection {
+  /** Sends what its owner has gathered. It is called before other envelopes, and before a flush. */
+  writeGathered?: () => void;
+  /** When the frame that is being read arrived, on the clock of `performance.now`. */
+  receivedAt = 0;
   readonly #socket: Dealer;
-  #batch: Uint8Array[] = [];
-  #batchBytes = 0;
+  readonly #frame = new Output();
+  #envelopes = 0;
   #maxEnvelopes = 1;
   #maxBytes = FLUSH_BYTES;
   #frames = 0;
+  #flushing = false;
 
   constructor(endpoint: string, curve: Curve | undefined, readonly events: ConnectionEvents) {
     this.#socket = new Dealer({
@@ -46,30 +51,57 @@ export class Connection {
     this.#maxBytes = Math.min(bytes, FLUSH_BYTES);
   }
 
-  send(envelope: Uint8Array): void {
-    if (this.#batchBytes + envelope.length > this.#maxBytes) this.#flush();
-    // A tick follows all pending promise callbacks, each of which may send more.
-    if (this.#batch.push(envelope) === 1) process.nextTick(this.#flush);
-    this.#batchBytes += envelope.length;
-    if (this.#batch.length >= this.#maxEnvelopes) this.#flush();
+  /**
+   * Returns the envelope's size, or 0 if that is above `maxBytes` and nothing is sent. One that
+   * `overtakes` goes ahead of what has been gathered.
+   */
+  send(envelope: Envelope, overtakes = false, maxBytes = Infinity): number {
+    if (!overtakes) this.writeGathered?.();
+    const frame = this.#frame;
+    const start = frame.position;
+    frame.plain(envelope);
+    const size = frame.position - start;
+    if (size > maxBytes) {
+      frame.position = start;
+      return 0;
+    }
+    if (frame.position > this.#maxBytes) this.#sendFrame(start);
+    if (++this.#envelopes >= this.#maxEnvelopes || size > this.#maxBytes) this.#sendFrame();
+    this.flushSoon();
+    return size;
+  }
+
+  flush(): void {
+    this.writeGathered?.();
+    this.#sendFrame();
+  }
+
+  /** A tick follows all pending promise callbacks, each of which may send more. */
+  flushSoon(): void {
+    if (!this.#flushing) process.nextTick(this.#onTick);
+    this.#flushing = true;
   }
 
   close(graceful: boolean): void {
     if (this.#socket.closed) return;
     if (graceful) {
-      this.#flush();
+      this.flush();
       this.#socket.linger = 1000;
     }
     this.#socket.close();
   }
 
-  readonly #flush = (): void => {
-    if (this.#batch.length && !this.#socket.closed) {
-      this.#socket.send(Buffer.concat(this.#batch, this.#batchBytes)).catch(this.#fail);
-    }
-    this.#batch = [];
-    this.#batchBytes = 0;
+  readonly #onTick = (): void => {
+    this.flush();
+    this.#flushing = false;
   };
+
+  #sendFrame(size = this.#frame.position): void {
+    if (!size) return;
+    const data = this.#frame.take(size);
+    this.#envelopes = 0;
+    if (!this.#socket.closed) this.#socket.send(data).catch(this.#fail);
+  }
 
   readonly #fail = (error: unknown): void => {
     if (!this.#socket.closed) this.events.broken(describe(error));
@@ -79,6 +111,7 @@ export class Connection {
     for await (const [frame] of this.#socket) {
       this.#frames++;
       if (!frame) continue;
+      this.receivedAt = performance.now();
       const reader = new FrameReader(frame);
       while (reader.position < frame.length && !this.#socket.closed) {
         const start = reader.position;

@@ -4,6 +4,7 @@ import { Baseline } from "./baseline.js";
 import type { EntityType } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
 import type { Warn } from "./log.js";
+import { equalBytes } from "./output.js";
 import type { Patcher } from "./patcher.js";
 import { copyOf, differenceOf } from "./trees.js";
 import { unpack, write } from "./values.js";
@@ -16,7 +17,7 @@ type Stored = [revision: number, stateRevision: number, stateVersion: number,
 export class Journal {
   state: unknown;
   revision = 0;
-  /** Nothing was stored when it was recovered. */
+  /** Nothing was stored when it was recovered, and no handler has written since. */
   isNew = false;
   /** A type with events always has one. Another has one only while nothing may change it. */
   baseline?: Baseline;
@@ -65,6 +66,7 @@ export class Journal {
     if (state) this.#load(version, state);
     if (state && version === this.type.version && !events.length) this.#stored = state;
     for (const event of events) this.apply(this.type.codec.unpackEvent(...event));
+    codec.initial!.aliases.check(this.state);
     this.revision = revision;
     this.#stateRevision = stateRevision;
     this.#patcher = this.type.codec.patcher(this.#stored);
@@ -88,7 +90,8 @@ export class Journal {
    * node's `features` allow it, a patch may be added to the turn's `events` instead.
    */
   saveIfNeeded(events: Uint8Array[], features?: string[]): Uint8Array | null {
-    const { snapshotEvery, definition } = this.type;
+    const { snapshotEvery, definition, codec } = this.type;
+    codec.initial!.aliases.check(this.state);
     if (definition.persistence === "events") {
       if (!snapshotEvery || this.revision - this.#stateRevision < snapshotEvery) {
         return this.#needsSnapshot && events.length ? this.#firstSnapshot() : null;
@@ -107,7 +110,7 @@ export class Journal {
       return isPatch ? null : data;
     }
     const state = this.save();
-    if (!state || this.#stored && Buffer.compare(state, this.#stored) === 0) return null;
+    if (!state || this.#stored && equalBytes(state, this.#stored)) return null;
     this.revision++;
     return this.#stored = state;
   }
@@ -127,7 +130,7 @@ export class Journal {
   isUnchanged(): boolean {
     try {
       if (this.#patcher) return !this.#patcher.follow(this.state);
-      return !!this.#stored && Buffer.compare(this.save()!, this.#stored) === 0;
+      return !!this.#stored && equalBytes(this.save()!, this.#stored);
     } catch {
       return false; // the stored one could be saved
     }

@@ -12,7 +12,7 @@ import { bodyOfError, Rejected } from "./rejected.js";
 import { StateGuard } from "./state-guard.js";
 import { TurnRoute } from "./turn-route.js";
 import { read, write } from "./values.js";
-import { encode, type Headers, Kind } from "./wire.js";
+import { type Envelope, type Headers, Kind } from "./wire.js";
 import { Work } from "./work.js";
 
 export const Outcome = {
@@ -46,36 +46,48 @@ export class Turn {
   abandoned = false;
   /** The guard's count of copies when its code last took the state. */
   copyTaken?: number;
+  /** It must not start. This means nothing once it has. */
+  recalled = false;
+  /** The node no longer counts it as holding the slot. */
+  released = false;
+  /** When it got the slot. */
+  began = NaN;
+  /** The same object for all turns of one method, and for all hooks of one type. */
+  readonly code: object;
   readonly #work?: Work;
   #detached?: { state: unknown };
   #checked = false;
   #reindexes = false;
-  readonly #received = performance.now();
-  readonly #heldAnswers: [correlation: unknown, answer: Uint8Array | ShardbusError][] = [];
+  #ran = false;
+  #report = DONE;
+  #refusal?: ShardbusError;
+  readonly #received: number;
+  #heldAnswers?: { correlation: unknown; answer: Uint8Array | ShardbusError }[];
   readonly #refusedTells: ShardbusError[] = [];
 
   constructor(readonly activation: Activation, readonly number: number, readonly request: Request) {
     const { durable, handlers, cancellable } = activation.type;
+    this.#received = activation.host.session.connection.receivedAt;
     if (durable) this.changes = new Changes();
     if (durable) this.#work = new Work(this);
-    this.readOnly = request.kind === "invoke"
-      && request.calls.every(([, method]) => handlers.get(method)?.readOnly);
-    this.cancellation = new Cancellation(request.kind === "invoke"
-      && request.calls.every(([, method]) => cancellable.has(method)));
+    const calls = request.kind === "invoke" ? request.calls : undefined;
+    this.code = calls?.[0] && handlers.get(calls[0][1]) || activation.type;
+    this.readOnly = !!calls?.every((call) => handlers.get(call[1])?.readOnly);
+    this.cancellation = new Cancellation(!!calls?.every((call) => cancellable.has(call[1])));
   }
 
-  get expired(): boolean {
-    return this.request.kind === "invoke" && this.request.calls.every((call) => this.#late(call));
+  hasExpired(now: number): boolean {
+    const { request } = this;
+    return this.recalled
+      || request.kind === "invoke" && request.calls.every((call) => this.#late(call, now));
   }
 
   get hasTasks(): boolean {
     return !!this.#work?.pending;
   }
 
-  /** Nothing that its tasks send may leave: it is abandoned, or its state is no longer in use. */
-  get isCutOff(): boolean {
-    return this.abandoned || !this.running && this.copyTaken !== undefined
-      && this.copyTaken !== this.activation.guard?.copies;
+  get mayServeOthers(): boolean {
+    return !!this.#work?.mayServeOthers;
   }
 
   resuming(): void {
@@ -97,11 +109,19 @@ export class Turn {
     return this.journal;
   }
 
-  /** Rejects only if the handling of an error fails too. Pass that error to `fail`. */
-  run(): Promise<Report> {
+  /**
+   * Returns a promise only if the turn has to wait, because each has a price while tasks are
+   * followed. It rejects only if the handling of an error fails too. Pass that error to `fail`.
+   */
+  run(): Report | Promise<Report> {
     const { request, activation: { journal } } = this;
     if (journal) this.journal = journal;
-    return journal && request.kind === "invoke" ? this.#invoke(request.calls) : this.#startOrStop();
+    if (!journal || request.kind !== "invoke") return this.#startOrStop();
+    try {
+      return this.#invoke(request.calls, 0, this.began);
+    } catch (error) {
+      return this.fail(error);
+    }
   }
 
   fail(error: unknown): Report {
@@ -135,7 +155,7 @@ export class Turn {
     if (this.changes && this.running) {
       this.changes.reserve(body[1].length + body[5].length);
       this.changes.effects.push(body);
-    } else if (!this.activation.rolledBack && !this.isCutOff) {
+    } else if (!this.activation.rolledBack && !this.abandoned) {
       this.activation.effect(body);
     }
   }
@@ -207,52 +227,77 @@ export class Turn {
     }
   }
 
-  async #invoke(calls: Call[]): Promise<Report> {
-    const { durable, handlers, definition } = this.activation.type;
-    let report = DONE;
-    let refused: ShardbusError | undefined;
-    let ran = false;
-    for (const call of calls) {
-      const [correlation, method, timeLeftMs, headers] = call;
-      if (method === "$view" && definition.storedView || method === "$save" && durable) {
-        this.#reindexes ||= method === "$view";
-        this.#answer(correlation, write(null));
-        continue;
-      }
-      const argument = this.#admit(call);
+  #invoke(calls: Call[], from = 0, now?: number): Report | Promise<Report> {
+    for (let index = from; index < calls.length; index++) {
+      const call = calls[index]!;
+      const argument = this.#admit(call, now ?? performance.now());
       if (!argument) continue;
       try {
-        ran = true;
-        const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
-        const context = this.#context(headers, deadline, this.cancellation);
-        let result = this.#call(method,
-          () => handlers.get(method)?.run(context, argument.value as never));
-        // Each promise has a price while tasks are followed.
-        if (!durable || Object(result) === result || this.hasTasks) result = await result;
-        if (result instanceof Rejected) throw result;
-        this.#returned(result);
-        if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
+        const { settlements } = Work;
+        const result = this.#handle(call, argument.value);
+        // What the handler has woken runs before the next turn. Only a durable one can tell.
+        const woke = !this.#work || this.hasTasks || Work.settlements !== settlements;
+        if (woke || isThenable(result)) return this.#await(result, argument.value, calls, index);
+        this.#handled(call, result);
       } catch (error) {
-        if (argument.value !== undefined) this.#suggestShape(method, error);
-        const refusal = this.#asRefusal(error);
-        this.#answer(correlation, refusal ?? new ShardbusError("handler_failed", describe(error)));
-        this.abandoned = durable;
-        if (refusal) refused ??= refusal;
-        else report = this.#failure(Outcome.failed, method, error);
+        this.#threw(call, argument.value, error);
       }
     }
     // What the handler has only just set off may end by itself, and then needs no new object.
-    if (refused && this.hasTasks) await setImmediate();
-    return this.#conclude(report, refused, ran);
+    if (this.#refusal && this.hasTasks) return setImmediate().then(() => this.#conclude());
+    return this.#conclude();
   }
 
-  #conclude(report: Report, refused: ShardbusError | undefined, ran: boolean): Report {
+  #await(result: unknown, argument: unknown, calls: Call[], index: number): Promise<Report> {
+    const threw = (error: unknown) => {
+      this.#threw(calls[index]!, argument, error);
+      return this.#invoke(calls, index + 1);
+    };
+    return Promise.resolve(result).then((value) => {
+      try {
+        this.#handled(calls[index]!, value);
+      } catch (error) {
+        return threw(error);
+      }
+      return this.#invoke(calls, index + 1);
+    }, threw);
+  }
+
+  #handle({ 1: method, 2: timeLeftMs, 3: headers }: Call, argument: unknown): unknown {
+    const deadline = timeLeftMs ? this.#received + timeLeftMs : undefined;
+    const context = this.#context(headers, deadline, this.cancellation);
+    const { handlers } = this.activation.type;
+    this.#ran = true;
+    return this.#call(method, () => handlers.get(method)?.run(context, argument as never));
+  }
+
+  #handled({ 0: correlation, 1: method }: Call, result: unknown): void {
+    if (result instanceof Rejected) throw result;
+    this.#returned(result);
+    if (correlation !== null) this.#answer(correlation, this.#packReply(method, result));
+  }
+
+  #threw([correlation, method]: Call, argument: unknown, error: unknown): void {
+    if (argument !== undefined) this.#suggestShape(method, error);
+    const refusal = this.#asRefusal(error);
+    this.#answer(correlation, refusal ?? new ShardbusError("handler_failed", describe(error)));
+    this.abandoned = this.activation.type.durable;
+    if (refusal) this.#refusal ??= refusal;
+    else this.#report = this.#failure(Outcome.failed, method, error);
+  }
+
+  #conclude(): Report {
     const { activation, readOnly } = this;
+    const ran = this.#ran;
+    let report = this.#report;
+    let refused = this.#refusal;
+    if (!readOnly && this.#wouldCreate) refused ??= this.#refusedTells[0];
     try {
       if (this.abandoned && readOnly) activation.guard?.queryFailed(this, this.#checked);
       if (report !== DONE) this.#releaseAnswers(String(report[1]));
       else report = refused && this.changes ? this.#undo(refused) : this.#commit(ran && !readOnly);
       if (report[0] !== Outcome.failed) this.#reportRefusedTells();
+      if (ran && !readOnly && !this.abandoned) this.journal.isNew = false;
       return report;
     } catch (error) {
       // Otherwise every later query would meet the same change that cannot be saved.
@@ -276,15 +321,18 @@ export class Turn {
     return this.cancellation.explains(error) ? new ShardbusError("cancelled", "") : undefined;
   }
 
+  /** The node would take a tell that is done for the first write, and commit what the hooks do. */
+  get #wouldCreate(): boolean {
+    const { onActivate, onDeactivate } = this.activation.type.definition;
+    return this.journal.isNew && this.#refusedTells.length > 0 && !!(onActivate ?? onDeactivate);
+  }
+
   /** Ends a durable turn without its changes. Rejections are common, so they avoid a recovery. */
   #undo(refusal: ShardbusError): Report {
     const { activation } = this;
     const { guard, type } = activation;
-    // The node would take a tell that is done for the first write, and commit what the hooks do.
-    const creates = this.journal.isNew && this.#refusedTells.length > 0
-      && !!(type.definition.onActivate || type.definition.onDeactivate);
     // Programs for 0.2.0 get a new object after a Refusal. None of them has a shardbus.Map.
-    const mayStay = !creates && (refusal instanceof Rejected || type.codec.hasTrackedMap);
+    const mayStay = !this.#wouldCreate && (refusal instanceof Rejected || type.codec.hasTrackedMap);
     const stays = this.readOnly || mayStay && !this.spoiled && !this.changes?.events.length
       && guard!.survives(this) && !activation.rolledBack;
     this.running = false;
@@ -304,15 +352,22 @@ export class Turn {
     }
   }
 
-  /** Returns the decoded payload, or refuses the call. */
-  #admit(call: Call): { value: unknown } | undefined {
-    const [correlation, method, , , payload] = call;
+  /** Returns the decoded payload, or answers a call that gets no handler. */
+  #admit(call: Call, now: number): { value: unknown } | undefined {
+    const { 0: correlation, 1: method, 4: payload } = call;
     const { type, warn } = this.activation;
+    if (method === "$view" && type.definition.storedView || method === "$save" && type.durable) {
+      this.#reindexes ||= method === "$view";
+      this.#answer(correlation, write(null));
+      return undefined;
+    }
     try {
       if (!type.handlers.has(method)) {
         throw new ShardbusError("no_such_method", `${type.name} has no method "${method}"`);
       }
-      if (this.#late(call)) throw new ShardbusError("expired", "the handler did not start in time");
+      if (this.#late(call, now)) {
+        throw new ShardbusError("expired", "the handler did not start in time");
+      }
       const rules = type.payloads.get(method);
       // Nil becomes undefined, so that a parameter's default applies.
       return { value: rules ? read(payload, rules) : read(payload) ?? undefined };
@@ -384,9 +439,8 @@ export class Turn {
     return [outcome, Buffer.from(describe(error))];
   }
 
-  #late([, , timeLeftMs]: Call): boolean {
-    return this.cancellation.requested
-      || timeLeftMs > 0 && performance.now() - this.#received >= timeLeftMs;
+  #late({ 2: timeLeftMs }: Call, now: number): boolean {
+    return this.cancellation.requested || timeLeftMs > 0 && now - this.#received >= timeLeftMs;
   }
 
   #context(headers?: Headers | null, deadline?: number,
@@ -404,24 +458,32 @@ export class Turn {
   #answer(correlation: unknown, answer: Uint8Array | ShardbusError): void {
     if (correlation === null && answer instanceof ShardbusError) this.#refusedTells.push(answer);
     if (correlation === null || this.activation.discarded) return;
-    if (this.changes) this.#heldAnswers.push([correlation, answer]);
-    else this.activation.host.answers.send(envelopeOf(correlation, answer));
+    if (!this.changes) this.activation.host.answers.send(envelopeOf(correlation, answer));
+    else if (this.#heldAnswers) this.#heldAnswers.push({ correlation, answer });
+    else this.#heldAnswers = [{ correlation, answer }]; // a push would reserve room for 17
   }
 
   /** A durable turn's answers must precede its report, so they do not wait for credit. */
   #releaseAnswers(undoneBy?: string): void {
-    for (const [correlation, answer] of this.#heldAnswers.splice(0)) {
+    const held = this.#heldAnswers;
+    if (!held) return;
+    this.#heldAnswers = undefined;
+    for (const { correlation, answer } of held) {
       const final = answer instanceof ShardbusError || undoneBy === undefined ? answer
         : new ShardbusError("handler_failed", undoneBy);
       if (!this.activation.discarded) {
-        this.activation.host.session.spend(envelopeOf(correlation, final), true);
+        this.activation.host.session.spend(envelopeOf(correlation, final), true, true);
       }
     }
   }
 }
 
-function envelopeOf(correlation: unknown, answer: Uint8Array | ShardbusError): Uint8Array {
-  return encode(answer instanceof ShardbusError
+function isThenable(value: unknown): boolean {
+  return typeof (value as { then?: unknown } | null | undefined)?.then === "function";
+}
+
+function envelopeOf(correlation: unknown, answer: Uint8Array | ShardbusError): Envelope {
+  return answer instanceof ShardbusError
     ? [Kind.error, 0, correlation, ...bodyOfError(answer)]
-    : [Kind.reply, 0, correlation, answer]);
+    : [Kind.reply, 0, correlation, answer];
 }

@@ -15,6 +15,7 @@ const CRYPTO_JOB = /^(?!HTTP).*REQUEST$/;
 interface Resource {
   [OWNER]?: Work;
   _destroyed?: boolean;
+  _repeat?: unknown;
   ondone?: unknown;
   args?: ({ stream?: unknown } | null)[];
 }
@@ -44,6 +45,8 @@ export function unowned<Result>(run: () => Result): Result {
  * handed to something older, such as a listener of an existing emitter.
  */
 export class Work {
+  /** Changes whenever a promise of the process is settled. */
+  static settlements = 0;
   #promises = 0;
   #resources?: Map<Resource, string>;
   #overflowed = false;
@@ -71,6 +74,7 @@ export class Work {
       stopSettled = promiseHooks.onSettled((promise) => {
         const work = (promise as Resource)[OWNER];
         if (work) work.#promises--;
+        Work.settlements = (Work.settlements + 1) % 2 ** 30;
       }) as () => void;
     }
     return () => {
@@ -90,6 +94,12 @@ export class Work {
   /** Whether any of it may still run. */
   get pending(): boolean {
     return this.#promises !== 0 || this.#overflowed || this.#prune() > 0;
+  }
+
+  /** Whether it has something, such as a connection, that may also call back for other turns. */
+  get mayServeOthers(): boolean {
+    return this.#overflowed || [...this.#resources ?? []].some(([{ _repeat }, type]) =>
+      type === "Timeout" ? _repeat : !ONCE.test(type) && !CRYPTO_JOB.test(type));
   }
 
   #add(type: string, resource: Resource): void {

@@ -5,6 +5,7 @@ import * as check from "./checks.js";
 import { type ConnectOptions, Dialer, type Warn } from "./dialer.js";
 import { EntityType } from "./entity-type.js";
 import { ClosedError, ShardbusError } from "./errors.js";
+import { loadInspector } from "./hidden.js";
 import { Host, WINDOW } from "./host.js";
 import { escaping } from "./log.js";
 import { PauseWatch } from "./pause-watch.js";
@@ -14,7 +15,7 @@ import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
 
 const FEATURES = ["lifecycle", "durable", "transfer", "pressure", "calls", "patches", "workers",
-  "clock"];
+  "clock", "slots"];
 // How long a stopping worker starts handlers. Its timeout is for those that are running then.
 const FINISH_MS = 2000;
 const STOP_MS = 10_000;
@@ -39,6 +40,7 @@ export class Worker implements AsyncDisposable {
   static async start(addresses: string | readonly string[], types: readonly EntityType[],
                      options: ConnectOptions = {}): Promise<Worker> {
     const worker = new Worker(addresses, types, options);
+    if (types.some(({ durable, codec }) => durable && !codec.isPlain)) await loadInspector();
     await worker.#dialer.start();
     return worker;
   }
