@@ -37,7 +37,7 @@ CASES = {"one": Case("One entity", 1, 0.025),
          "retry": Case("With retries", 1000, 0.1, "retry"),
          "http": Case("Over HTTP", 1000, 0.1, "http"),
          # So many that no commit can combine two writes to one row.
-         "database": Case("Slow database", 5000, 0, row_seconds=0.02)}
+         "database": Case("Slow database", 2000, 0, row_seconds=0.02)}
 
 
 class Point(NamedTuple):
@@ -46,6 +46,7 @@ class Point(NamedTuple):
     prompt: float | None
     attempts: float  # per ask
     errors: dict[str, int]
+    lag: float  # the longest by which this process was late with an ask
 
 
 class Curve(NamedTuple):
@@ -59,13 +60,14 @@ class Caller:
 
     def __init__(self, case: Case, desks: Desks, bus: shardbus.AsyncClient, deadline: float):
         self._case, self._port, self._bus, self._deadline = case, desks.gateway_port, bus, deadline
-        self.asks = 0
+        self.asks, self.lag = 0, 0.0
         self.results: collections.Counter[str] = collections.Counter()
 
     async def ask(self, due: float | None = None) -> Outcome:
         """Its time counts from `due`, so that a stall of this process hides no delay."""
         sent, desk = due or time.monotonic(), str(self.asks % self._case.entities)
         self.asks += 1
+        self.lag = max(self.lag, time.monotonic() - sent)
         result = await (self._post(desk) if self._case.route == "http" else self._call(desk))
         ended = time.monotonic()
         if result == ANSWERED and ended > sent + self._deadline:
@@ -104,7 +106,8 @@ async def offer(caller: Caller, rate: float, edges: list[float]) -> list[Outcome
     draw, asks = random.Random(0), []
     for start, end in zip(edges, edges[1:]):
         for due in sorted(draw.uniform(start, end) for _ in range(round(rate * (end - start)))):
-            await asyncio.sleep(due - time.monotonic())
+            if due > time.monotonic():
+                await asyncio.sleep(due - time.monotonic())
             asks.append(asyncio.create_task(caller.ask(due)))
     return await asyncio.gather(*asks)
 
@@ -121,14 +124,15 @@ async def sweep(case: Case, desks: Desks, options: argparse.Namespace) -> Curve:
             *(caller.ask() for _ in range(int(BURST * capacity * options.deadline))))
         for load in options.loads:
             start = time.monotonic() + options.warm_up
-            end = start + options.seconds
+            end, caller.lag = start + options.seconds, 0
             outcomes = await offer(caller, load * capacity, [time.monotonic(), start, end])
             asks, attempts = ([one for one in seen if start <= one.sent < end]
                               for seen in (outcomes, tap.attempts() if tap else outcomes))
             points.append(Point(
                 load, answer_rate(outcomes, start, end) / capacity, prompt_share(attempts),
                 len(attempts) / max(1, len(asks)),
-                collections.Counter(one.result for one in asks if one.result != ANSWERED)))
+                collections.Counter(one.result for one in asks if one.result != ANSWERED),
+                caller.lag))
     total, results = desks.total(min(case.entities, caller.asks)), caller.results
     if not results[ANSWERED] <= total <= caller.asks - results[OVERLOADED] - results["expired"]:
         raise SystemExit(f"{case.title}: the total is {total} after {dict(results)}")

@@ -45,9 +45,11 @@ def print_curves(curves: dict[str, open_loop.Curve], options: argparse.Namespace
     print(f"Deadlines are {options.deadline:g} s. Each load is measured for {options.seconds:g} s, "
           f"after a warm-up of {options.warm_up:g} s at that load.\n")
     print_table(
-        ["Case", "Load", "Answers in time", "Refusals within 100 ms", "Attempts per ask", "Errors"],
+        ["Case", "Load", "Answers in time", "Refusals within 100 ms", "Attempts per ask",
+         "Sender's lag, ms", "Errors"],
         [[name, f"{point.load:g}", f"{point.answers:.2f}",
           "" if point.prompt is None else f"{point.prompt:.2f}", f"{point.attempts:.1f}",
+          f"{point.lag * 1000:.0f}",
           ", ".join(f"{count} {error}" for error, count in sorted(point.errors.items()))]
          for name, curve in curves.items() for point in curve.points])
     print_table(["Case", "Capacity, asks/s", "Asks in the burst", "Answered"],
