@@ -43,10 +43,14 @@ class DurableRuntime final : public DurablePort {
   void set_owned(EntityShard& shard, bool owned) override;
   bool vacate(EntityShard& shard) override;
   void save_before(EntityShard& shard, const ActivationName& holder, Changes::Reply late) override;
+  void after_save(EntityShard& shard, const ActivationName& sender, Send send) override;
   Pause check(EntityShard& shard) override;
   Obstacle obstacle(EntityShard& shard) override;
   bool prepare(Work& work, const Letter* letter) override {
     return loader_.prepare(record_of(work), work, letter);
+  }
+  bool has_open_write(const Work& work) override {
+    return record_of(work).write != Record::kNoWrite;
   }
   bool is_stored(const Work& work) override { return record_of(work).is_stored(); }
   std::uint32_t stored_version(const Work& work) override { return record_of(work).version; }
@@ -56,6 +60,7 @@ class DurableRuntime final : public DurablePort {
   void on_activate_request(Work& work, const Letter& request) override {
     recorder_.on_activate_request(record_of(work), *work.cell, request);
   }
+  void store_dead_letter(Work& work, store::OutboxMessage notice) override;
   void on_removed(EntityShard& shard, std::string_view id) override;
 
  private:
@@ -65,6 +70,7 @@ class DurableRuntime final : public DurablePort {
   [[nodiscard]] Loader::Parts read_parts() {
     return {entities_, link_, table_, leases_, outbox_, reminders_};
   }
+  void release_sends(EntityShard& shard, std::string_view id, bool saved);
   void add_databases();
   void release_when_idle();
 
