@@ -14,7 +14,7 @@ from desks import Desks
 from outcomes import ANSWERED, OVERLOADED, AttemptTap, Outcome, answer_rate, prompt_share
 from postgres import Postgres
 
-CALLERS = 16  # of the closed loop that measures the capacity
+CALLERS = 12  # of the closed loop that measures the capacity
 BURST = 0.8  # of what can be handled within one deadline
 # The lock makes this the limit however many connections commit.
 SLOW_ROWS = """
@@ -32,12 +32,12 @@ class Case(NamedTuple):
     row_seconds: float = 0
 
 
-CASES = {"one": Case("One entity", 1, 0.025),
-         "many": Case("1,000 entities", 1000, 0.1),
-         "retry": Case("With retries", 1000, 0.1, "retry"),
-         "http": Case("Over HTTP", 1000, 0.1, "http"),
+CASES = {"one": Case("One entity", 1, 0.08),
+         "many": Case("1,000 entities", 1000, 0.25),
+         "retry": Case("With retries", 1000, 0.25, "retry"),
+         "http": Case("Over HTTP", 1000, 0.25, "http"),
          # So many that no commit can combine two writes to one row.
-         "database": Case("Slow database", 2000, 0, row_seconds=0.02)}
+         "database": Case("Slow database", 1000, 0, row_seconds=0.05)}
 
 
 class Point(NamedTuple):
@@ -88,6 +88,8 @@ class Caller:
             writer.write(f"POST /v1/desk/{desk}/serve HTTP/1.1\r\nHost: 127.0.0.1:{self._port}\r\n"
                          "Content-Length: 0\r\nConnection: close\r\n\r\n".encode())
             head, _, body = (await reader.read()).partition(b"\r\n\r\n")
+        if not head:
+            return "disconnected"
         return ANSWERED if head.split()[1] == b"200" else json.loads(body)["code"]
 
 

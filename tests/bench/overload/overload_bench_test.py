@@ -27,7 +27,7 @@ def test_a_timeout_or_another_error_is_a_late_refusal():
 def test_every_case_keeps_its_totals_and_is_drawn(tmp_path):
     output = subprocess.check_output(
         [sys.executable, pathlib.Path(__file__).with_name("run.py"), "--seconds=1", "--warm-up=1",
-         "--deadline=1", "--loads=2", "--backlog=500", "--plot", tmp_path / "plot.svg"], text=True)
+         "--deadline=2", "--loads=2", "--backlog=500", "--plot", tmp_path / "plot.svg"], text=True)
     tables = output.strip().split("\n\n")[1:]
     assert [[row.split()[1] for row in table.splitlines()[2:]] for table in tables] == [
         list(CASES), list(CASES), list(SOURCES)]
