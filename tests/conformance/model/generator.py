@@ -54,7 +54,7 @@ def _burst(draw, options):
             if step.do not in ("wait", *UNORDERED):
                 script.append(step)
             elif step.do == "wait" and draw.random() < 0.5:
-                script.append(Step("wait", draw.choice(("", "long"))))
+                script.append(Step("wait", draw.choice(("", "long", "long"))))
     return Action("burst", tuple(script))
 
 

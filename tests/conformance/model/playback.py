@@ -136,9 +136,10 @@ class Playback:
 
     def _burst(self, action, name):
         write = (Step("ask"), write_step(self.history.options, "quick", 1))
-        self._together(Action("burst", (*write, Step("read")) * QUICK_CALLS), f"{name}.quick")
+        # They are part of the same flight, since a node soon forgets that a method was quick.
+        quick = (Step("read"),) * QUICK_CALLS + write * QUICK_CALLS
         # The last read shows that the tells before it have been handled.
-        self._together(Action("burst", (*action.script, Step("read"))), name)
+        self._together(Action("burst", (*quick, *action.script, Step("read"))), name)
 
     def _together(self, burst, name):
         """All calls are in flight at once, and must end as if each had waited for the last."""
