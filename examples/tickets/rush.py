@@ -11,7 +11,8 @@ import shardbus
 from .order import OrderState
 from .show import Seat
 
-PAUSE = 0.5  # seconds, after an error that advises no time
+PAUSE, LONGEST_PAUSE = 0.25, 8  # seconds; it doubles with each error
+ADMITTED = 100  # buyers who choose a seat at the same time
 
 
 class WaitingRoom:
@@ -20,21 +21,23 @@ class WaitingRoom:
     A RetryPolicy waits in the same way. Doing it here lets a front end tell the buyer why.
     """
 
-    def __init__(self, timeout: float = 2) -> None:
-        self._timeout = timeout  # a short one keeps the show's queue short
+    def __init__(self, timeout: float = 5) -> None:
+        self._timeout = timeout
         self.refusals = 0
 
     async def ask(self, entity: shardbus.AsyncEntity, method: str, payload: Any) -> Any:
+        backoff = PAUSE
         while True:
             try:
                 return await entity.ask(method, payload, self._timeout)
             except shardbus.Overloaded as refusal:
                 self.refusals += 1
-                pause = refusal.retry_after or PAUSE
+                pause = max(refusal.retry_after or 0, backoff)
             except shardbus.ShardbusError as error:
                 if error.retry == "no":
                     raise
-                pause = PAUSE
+                pause = backoff
+            backoff = min(2 * backoff, LONGEST_PAUSE)
             # Buyers who were refused together must not come back together.
             await asyncio.sleep(pause * random.uniform(1, 1.5))
 
@@ -46,6 +49,7 @@ class Rush:
                  patience: float = 300) -> None:
         self._bus, self._show, self._room, self._patience = bus, show, room, patience
         self._free: set[str] = set()  # as far as this front end knows; the show decides
+        self._admission = asyncio.Semaphore(ADMITTED)
 
     async def run(self, carts: list[str]) -> dict[str, str]:
         """Returns what the buyer of each cart was told."""
@@ -67,12 +71,13 @@ class Rush:
 
     async def _choose(self, cart: str) -> bool:
         # Once the seats are gone, the remaining buyers cost the show nothing.
-        while self._free:
-            seat = random.choice(list(self._free))
-            taken = await self._is_taken(cart, "choose", {"show": self._show, "seats": [seat]})
-            self._free.discard(seat)
-            if not taken:
-                return True
+        async with self._admission:
+            while self._free:
+                seats = [random.choice(list(self._free))]
+                taken = await self._is_taken(cart, "choose", {"show": self._show, "seats": seats})
+                self._free.difference_update(seats)
+                if not taken:
+                    return True
         return False
 
     async def _pay(self, cart: str) -> str:
