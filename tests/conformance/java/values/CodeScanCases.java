@@ -4,17 +4,26 @@ import static io.shardbus.Cases.equal;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.regex.Pattern;
 import org.msgpack.value.Value;
 
 /** A handler's code shows whether it may leave work running. */
 final class CodeScanCases {
+  private static final Queue<Runnable> JOBS = new ConcurrentLinkedQueue<>();
+  private static Shop latest;
+
   interface Service {
     void later(Runnable work);
 
     long price(String item);
+
+    void fill(List<Object> items);
+
+    CompletableFuture<?> race(Runnable work);
   }
 
   static class Base {
@@ -28,6 +37,9 @@ final class CodeScanCases {
   static final class Shop extends Base {
     final List<Object> items = new ArrayList<>();
     Service service;
+    Queue<Object> jobs;
+    Runnable starter;
+    ArrayList<Object> log;
 
     CompletableFuture<?> line(Context context, Void none) {
       return context.entity("stock", "").ask("take", 1, Value.class).thenAccept(items::add);
@@ -36,8 +48,10 @@ final class CodeScanCases {
 
   private static void expect(boolean leavesWork, EntityType<Shop> type) {
     try (Logged log = new Logged()) {
-      type.seal().methods.forEach((name, method) ->
-          equal(List.of(name, leavesWork), List.of(name, new CodeScan(method.code()).leavesWork)));
+      Definition<Shop> definition = type.seal();
+      Audit audit = new Audit(definition);
+      equal(List.of(), definition.methods.keySet().stream().filter(name -> leavesWork
+          != audit.of(name).mayLeaveWork(audit.construction.leavesWork)).toList());
       log.expect(0, "cannot read");
     }
   }
@@ -69,5 +83,37 @@ final class CodeScanCases {
   public static void largeClassWithSwitchesIsRead() {
     equal(Pattern.class.getDeclaredMethods().length, (int) ClassFile.of(Pattern.class).methods
         .keySet().stream().filter(name -> !name.startsWith("<")).count());
+  }
+
+  public static void whateverIsNotKnownToBeHarmlessCountsAsWork() {
+    List<Object> captured = new ArrayList<>();
+    expect(true, EntityType.of("shop", Shop::new)
+        .action("queue", Void.class, (self, context, none) -> JOBS.add(self.items::clear))
+        .action("static", Void.class, (self, context, none) -> latest = self)
+        .action("captured", Void.class, (self, context, none) -> captured.add(self))
+        .action("argument", Void.class, (self, context, none) -> self.service.fill(self.items))
+        .handler("awaited", Void.class, (self, context, none) -> self.service.race(() -> {}))
+        .action("reflection", Void.class,
+            (self, context, none) -> Shop.class.getMethod("start").invoke(self))
+        .action("other join", Void.class, (self, context, none) -> {
+          CompletableFuture<?> other = CompletableFuture.completedFuture(1);
+          List.of(self.line(context, none), other.join());
+        }));
+  }
+
+  public static void workThatTheFactoryHasPreparedIsFound() {
+    expect(true, EntityType.of("shop", () -> {
+      Shop shop = new Shop();
+      shop.starter = () -> new Thread(shop.items::clear).start();
+      shop.log = new ArrayList<>() {
+        @Override
+        public void trimToSize() {
+          shop.pool.execute(this::clear);
+        }
+      };
+      return shop;
+    }).action("function", Void.class, (self, context, none) -> self.starter.run())
+        .action("override", Void.class, (self, context, none) -> self.log.trimToSize())
+        .action("polled", Void.class, (self, context, none) -> self.jobs.add("job")));
   }
 }

@@ -5,7 +5,9 @@ import static io.shardbus.Cases.equal;
 
 import java.time.LocalDate;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -112,5 +114,62 @@ final class InitialStateCases {
     equal(false, firstEventHasSnapshot(Long.class, 5L, 0));
     equal(true, firstEventHasSnapshot(LocalDate.class, LocalDate.now(), 0));
     equal(false, firstEventHasSnapshot(Comparable.class, 5L, 100));
+  }
+
+  record Settings(Map<String, String> values) {}
+
+  static final class Profile {
+    final Map<String, String> defaults = new HashMap<>(Map.of("theme", "light"));
+    final Settings initial = new Settings(defaults);
+    Settings state = initial;
+
+    void choose(Context context, String theme) {
+      Map<String, String> values = new HashMap<>(defaults);
+      values.put("theme", theme);
+      state = new Settings(values);
+    }
+  }
+
+  public static void defaultsThatTheConstructorKeepsSurviveRecovery() throws Exception {
+    try (Hosted host = new Hosted(name -> EntityType.of(name, Profile::new)
+        .state(Settings.class, self -> self.state, (self, saved) -> self.state = saved)
+        .action("choose", String.class, Profile::choose)
+        .action("reset", Void.class, (self, context, none) -> self.state = self.initial)
+        .reader("get", Void.class, (self, context, none) ->
+            self.defaults.get("theme") + " " + self.state.values().get("theme")))) {
+      host.ask("choose", "dark");
+      equal("light dark", host.recovered());
+      host.ask("reset", null);
+      equal("light light", host.recovered());
+    }
+  }
+
+  private static void renew(Cart self, Context context, Void none) {
+    self.state = new Basket(self.state.items(), UUID.randomUUID());
+  }
+
+  public static void aliasFollowsAlthoughHandlersReplaceTheRecordAroundIt() throws Exception {
+    try (Hosted host = new Hosted(name -> carts(name, () -> new Cart(new ArrayList<>()))
+        .action("renew", Void.class, InitialStateCases::renew))) {
+      host.ask("add", "a");
+      host.recovered();
+      host.ask("add", "b");
+      equal("[a, b]", host.recovered());
+    }
+  }
+
+  public static void writeToWhatLookedLikeDefaultsIsNeverLost() throws Exception {
+    try (Hosted host = new Hosted(name -> EntityType.of(name, () -> new Cart(new ArrayList<>()))
+        .state(Basket.class, self -> self.state, (self, saved) -> self.state = saved)
+        .action("renew", Void.class, InitialStateCases::renew)
+        .action("add", String.class,
+            (self, context, item) -> List.of(self.items).forEach(each -> each.add(item)))
+        .reader("get", Void.class, (self, context, none) -> self.state.items()))) {
+      host.ask("add", "a");
+      host.recovered();
+      contains("Cart.items", host.ask("add", "b"));
+      host.ask("add", "c");
+      equal("[a, c]", host.recovered());
+    }
   }
 }

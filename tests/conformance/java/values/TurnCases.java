@@ -321,4 +321,42 @@ final class TurnCases {
       host.log.expect(0, Character.toString(0x9b));
     }
   }
+
+  public static void changeToLargePublishedStateIsCommittedBeforeReadShowsIt() throws Exception {
+    Account[] published = new Account[1];
+    try (Hosted host = new Hosted(name -> accounts(name, false)
+        .action("publish", Void.class, (self, context, none) -> {
+          self.padding = "x".repeat(10_000);
+          published[0] = self;
+        }))) {
+      host.ask("publish", null);
+      for (int i = 0; i < BEYOND_THE_SAMPLE; i++) {
+        host.ask("get", null);
+      }
+      published[0].total += 100;
+      equal("100", host.ask("get", null));
+      equal(List.of(Map.of("total", 100)), host.views());
+    }
+  }
+
+  private static void expectNothingStoredAfterTell(String method) throws Exception {
+    try (Hosted host = new Hosted(name -> accounts(name, false)
+        .onActivate((self, context) -> self.total += 7)
+        .action("order", Void.class, (self, context, none) -> reject()))) {
+      host.tell(method, "no number");
+      equal(List.of("7", List.of()), List.of(host.ask("get", null), host.views()));
+      equal("8", host.ask("add", 1));
+      host.tell(method, "no number");
+      equal("8", host.ask("get", null)); // once it is stored, the hook need not run again
+    }
+  }
+
+  public static void rejectedTellDoesNotCreateItsEntity() throws Exception {
+    expectNothingStoredAfterTell("order");
+  }
+
+  public static void tellThatCannotRunDoesNotCreateItsEntity() throws Exception {
+    expectNothingStoredAfterTell("add");
+    expectNothingStoredAfterTell("unknown");
+  }
 }

@@ -25,7 +25,7 @@ final class Changes {
   private final Map<Turn.Request, byte[]> refusals = new IdentityHashMap<>(2);
   private String failure;
   private String refusal; // why a durable turn is undone although it has not failed
-  boolean needsRecovery;
+  private boolean needsRecovery;
   private long size;
 
   /** Call before adding an item, so that the handler gets the error. */
@@ -56,11 +56,15 @@ final class Changes {
 
   /** Drops a durable turn's changes, because its handler has refused the call. */
   void undo(String text, boolean keepsObject) {
-    refusal = Wire.shorten(text);
+    refusal = refusal == null ? Wire.shorten(text) : refusal;
     needsRecovery |= !keepsObject;
     tells.clear();
     reminders.clear();
     erase = false;
+  }
+
+  boolean hasRefusals() {
+    return !refusals.isEmpty();
   }
 
   void fail(String text) {

@@ -8,22 +8,20 @@ import java.lang.System.Logger.Level;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.Modifier;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
-import java.util.Timer;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
 
 /**
  * Reads from a callback's bytecode whether it may leave work running, because the JVM cannot say
- * which code gave a task to an executor. It follows calls within the application's packages, and
- * judges other calls by their signatures. Code that cannot be read counts as leaving work.
+ * which code gave a task to an executor. It follows calls within the application's packages. Any
+ * other call, and any shared variable, counts as leaving work unless it is {@link Harmless}, or
+ * can pass on nothing but immutable values.
  */
 final class CodeScan {
   /** A function of the application, and the call that gave it to an {@link EntityType}. */
@@ -38,25 +36,26 @@ final class CodeScan {
   /** A method to read. If it is awaited, so is the future that it returns. */
   private record Visit(Member method, boolean awaited) {}
 
-  private static final Set<Class<?>> NO_CALLBACKS =
-      Set.of(Iterable.class, Comparable.class, AutoCloseable.class, EntityType.Handler.class,
-          EntityType.Action.class);
-  // Their result completes only after their source and their function have.
-  private static final String CHAINING = "(then(Apply|Accept|Run|Compose)|handle|whenComplete"
-      + "|exceptionally(Compose)?)(Async)?|toCompletableFuture";
-
-  boolean leavesWork;
+  boolean leavesWork; // or lets other code reach the entity
+  boolean callsUnknown; // which is harmless unless that code can already reach the entity
+  boolean storesObjects; // perhaps where a thread that already has the entity looks for work
   boolean rejects;
   private final Class<?> root;
+  private final Set<Class<?>> made;
+  private final FieldUse fields;
   private final Set<Object> functions = new HashSet<>();
   private final Set<Visit> seen = new HashSet<>();
   private final Deque<Visit> due = new ArrayDeque<>();
 
-  CodeScan(Callback callback) {
+  /** Looks for overrides in the classes that are {@code made}, and adds those that it makes. */
+  CodeScan(Callback callback, Set<Class<?>> made, FieldUse fields) {
+    this.made = made;
+    this.fields = fields;
     root = callback.function().getClass();
     try {
-      addFunction(callback.function(), root.isHidden() ? writtenAt(callback.caller()) : null);
-      while (!due.isEmpty() && !leavesWork) {
+      addFunction(callback.function(), root.isHidden() ? writtenAt(callback.caller()) : null,
+          callback.function() instanceof EntityType.Handler);
+      while (!due.isEmpty()) {
         read(due.remove());
       }
     } catch (ReflectiveOperationException | RuntimeException | LinkageError e) {
@@ -76,16 +75,17 @@ final class CodeScan {
           && call.target().owner().equals(EntityType.class.getName())
           && code.get(at - 1).kind() == Kind.LAMBDA
           && code.get(at - 1).offset() + ClassFile.LAMBDA_BYTES == call.offset()
-          && (at < 2 || code.get(at - 2).kind() != Kind.JUMP)) { // as in a conditional expression
+          && code.stream().noneMatch(each -> // as in a conditional expression
+              each.kind() == Kind.JUMP && each.operand() == call.offset())) {
         return code.get(at - 1).target();
       }
     }
     return null;
   }
 
-  private void addFunction(Object function, Member body) throws ReflectiveOperationException {
+  private void addFunction(Object function, Member body, boolean awaited)
+      throws ReflectiveOperationException {
     Class<?> type = function.getClass();
-    boolean awaited = function instanceof EntityType.Handler;
     if (body != null) {
       add(body, awaited);
     } else if (!type.isHidden()) {
@@ -99,9 +99,12 @@ final class CodeScan {
     for (java.lang.reflect.Field captured : type.getDeclaredFields()) { // a wrapper's handler
       Object inner = captured.trySetAccessible() ? captured.get(function) : null;
       if (inner != null && !isJdk(inner.getClass())
-          && (inner.getClass().isHidden() || inner instanceof EntityType.Handler)
-          && functions.add(inner)) {
-        addFunction(inner, null);
+          && (inner.getClass().isHidden() || inner instanceof EntityType.Handler)) {
+        if (functions.add(inner)) {
+          addFunction(inner, null, false);
+        }
+      } else {
+        share(captured);
       }
     }
   }
@@ -120,60 +123,134 @@ final class CodeScan {
     }
   }
 
-  private void read(Visit visit) throws ClassNotFoundException {
+  private void share(java.lang.reflect.Field variable) {
+    leavesWork |= !(Modifier.isFinal(variable.getModifiers())
+        ? Harmless.isSafeToShare(variable.getGenericType(), this::isApplication)
+        : Harmless.isValue(variable.getGenericType()));
+  }
+
+  private void read(Visit visit) throws ReflectiveOperationException {
     Member method = visit.method();
     Class<?> owner = load(method.owner());
+    boolean constructs = method.name().equals("<init>");
     rejects |= RejectedException.class.isAssignableFrom(owner) || owner == EntityRef.class;
-    if (owner.getPackage() == Context.class.getPackage()
-        && Modifier.isPublic(owner.getModifiers())) {
-      return;
+    if (!constructs) {
+      addOverrides(owner, visit);
     }
     if (!isApplication(owner)) {
-      leavesWork |= !visit.awaited() && handsOver(owner, method);
+      checkUnread(owner, visit);
       return;
     }
-    if (owner.isAnonymousClass()) {
-      addMethods(owner, false);
+    if (constructs) {
+      construct(owner);
     }
-    for (Class<?> kind : owner.isSealed()
-        ? owner.getPermittedSubclasses() : owner.getNestMembers()) {
-      if (owner.isAssignableFrom(kind) && !method.name().equals("<init>")) { // overrides
-        add(new Member(kind.getName(), method.name(), method.descriptor()), visit.awaited());
-      }
-    }
-    List<Instruction> code = ClassFile.of(owner).methods.get(method.name() + method.descriptor());
+    List<Instruction> code = codeOf(owner, method);
     if (code == null) {
-      leavesWork |= Modifier.isAbstract(owner.getModifiers()) && !owner.isSealed()
-          && !visit.awaited() && handsOver(owner, method);
-      Stream.concat(Stream.ofNullable(owner.getSuperclass()), Stream.of(owner.getInterfaces()))
-          .forEach(base ->
-              add(new Member(base.getName(), method.name(), method.descriptor()), visit.awaited()));
+      inherit(owner, visit);
       return;
+    }
+    if (!constructs) {
+      fields.read(code);
     }
     for (int at = 0; at < code.size(); at++) {
-      Instruction each = code.get(at);
-      if (each.kind() == Kind.CALL) {
-        // The worker waits for a returned CompletionStage, but not for a plain Future.
-        Class<?> result = signature(each.target()).returnType();
-        boolean stage = result == Object.class || CompletionStage.class.isAssignableFrom(result);
-        add(each.target(),
-            (stage || isFuture(result)) && awaits(code, at + 1, stage && visit.awaited()));
-      } else if (each.kind() == Kind.LAMBDA) {
-        add(each.target(), calls(code.get(at + 1), "thenCompose(Async)?")
-            && awaits(code, at + 1, visit.awaited()));
-      }
+      readInstruction(code, at, visit);
     }
   }
 
-  /** Whether the instructions from here on wait for the future that precedes them. */
-  private static boolean awaits(List<Instruction> code, int from, boolean callerAwaits) {
-    int at = from;
-    while (code.get(at).kind() == Kind.LAMBDA || calls(code.get(at), CHAINING)) {
-      at++;
+  private static List<Instruction> codeOf(Class<?> owner, Member method) {
+    return ClassFile.of(owner).methods.get(method.name() + method.descriptor());
+  }
+
+  private void addOverrides(Class<?> owner, Visit visit) {
+    Member method = visit.method();
+    Stream.concat(made.stream(),
+            Stream.of(owner.isSealed() ? owner.getPermittedSubclasses() : owner.getNestMembers()))
+        .filter(kind -> owner.isAssignableFrom(kind) && isApplication(kind)).forEach(kind ->
+            add(new Member(kind.getName(), method.name(), method.descriptor()), visit.awaited()));
+  }
+
+  // Code that is not read may call the new object through the types that it knows.
+  private void construct(Class<?> type) {
+    made.add(type);
+    Class<?> base = type.getSuperclass();
+    leavesWork |= !isJdk(base) && !isApplication(base) && !Throwable.class.isAssignableFrom(base);
+    bases(type).flatMap(each -> Stream.of(each.getMethods()))
+        .filter(method -> !isApplication(method.getDeclaringClass()))
+        .map(method -> new Member(type.getName(), method.getName(), descriptor(method)))
+        .filter(method -> codeOf(type, method) != null).forEach(method -> add(method, false));
+  }
+
+  private void inherit(Class<?> owner, Visit visit) {
+    Member method = visit.method();
+    if (!owner.isSealed() && (owner.isInterface() || declares(owner, method))) {
+      callUnknown(method); // it is abstract or native
     }
-    Instruction next = code.get(at);
-    return next.kind() == Kind.RETURN ? callerAwaits
-        : calls(next, "join|get") && next.target().descriptor().startsWith("()");
+    bases(owner).filter(base -> offers(base, method)).forEach(base ->
+        add(new Member(base.getName(), method.name(), method.descriptor()), visit.awaited()));
+  }
+
+  private static Stream<Class<?>> bases(Class<?> type) {
+    return Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()));
+  }
+
+  private static boolean offers(Class<?> type, Member method) {
+    return declares(type, method) || bases(type).anyMatch(base -> offers(base, method));
+  }
+
+  private static boolean declares(Class<?> type, Member method) {
+    return Stream.of(type.getDeclaredMethods()).anyMatch(each ->
+        each.getName().equals(method.name()) && descriptor(each).equals(method.descriptor()));
+  }
+
+  private static String descriptor(java.lang.reflect.Method method) {
+    return MethodType.methodType(method.getReturnType(), method.getParameterTypes())
+        .toMethodDescriptorString();
+  }
+
+  private void readInstruction(List<Instruction> code, int at, Visit visit)
+      throws ReflectiveOperationException {
+    Instruction each = code.get(at);
+    Member target = each.target();
+    switch (each.kind()) {
+      case CALL -> {
+        // The worker waits for a returned CompletionStage, but not for a plain Future.
+        Class<?> result = signature(target.descriptor()).returnType();
+        boolean stage = result == Object.class || CompletionStage.class.isAssignableFrom(result);
+        add(target, (stage || isFuture(result)) && awaits(code, at, stage && visit.awaited()));
+        Class<?> owner = load(target.owner());
+        callsUnknown |= each.isVirtual() && isApplication(owner) && !made.contains(owner)
+            && !owner.isSealed() && !Modifier.isFinal(owner.getModifiers());
+      }
+      case LAMBDA -> add(target, calls(code.get(at + 1), "thenCompose(Async)?")
+          && awaits(code, at + 1, visit.awaited()));
+      case STATIC -> share(field(load(target.owner()), target.name()).orElseThrow());
+      case GET -> callsUnknown |= isFunction(signature("()" + target.descriptor()).returnType());
+      case PUT -> storesObjects |= !visit.method().name().equals("<init>")
+          && !Harmless.isValue(signature("()" + target.descriptor()).returnType());
+      case PUT_ITEM -> storesObjects |= each.operand() == ClassFile.PUT_OBJECT_ITEM;
+      case DYNAMIC -> leavesWork = true;
+      default -> {}
+    }
+  }
+
+  private static Optional<java.lang.reflect.Field> field(Class<?> owner, String name) {
+    return Stream.concat(
+        Stream.of(owner.getDeclaredFields()).filter(each -> each.getName().equals(name)),
+        bases(owner).flatMap(base -> field(base, name).stream())).findFirst();
+  }
+
+  /** Whether the future that this instruction makes is waited for, before any other call. */
+  private static boolean awaits(List<Instruction> code, int producer, boolean callerAwaits) {
+    int at = ClassFile.consumer(code, producer);
+    if (at < 0 || code.subList(producer + 1, at).stream().anyMatch(
+        each -> each.kind() == Kind.CALL && !each.target().name().equals("requireNonNull"))) {
+      return false;
+    }
+    Instruction use = code.get(at);
+    if (use.kind() == Kind.CALL && Harmless.isChaining(use.target())) {
+      return awaits(code, at, callerAwaits);
+    }
+    return use.kind() == Kind.RETURN ? callerAwaits : calls(use, "join|get") && use.pops() == 1;
   }
 
   private static boolean calls(Instruction call, String futureMethods) {
@@ -181,29 +258,38 @@ final class CodeScan {
         && call.target().owner().matches("java.util.concurrent.(.*Future|CompletionStage)");
   }
 
-  /** Whether a method whose code is not read may let other code run after it has returned. */
-  private boolean handsOver(Class<?> owner, Member method) {
-    MethodType signature = signature(method);
-    boolean takesCode = signature.parameterList().stream().anyMatch(CodeScan::isCallback);
-    if (!isJdk(owner)) {
-      return takesCode || isFuture(signature.returnType());
+  private void checkUnread(Class<?> owner, Visit visit) {
+    Member method = visit.method();
+    if (isApi(owner)) { // a wrapper calls the handler that it has captured, and that is read
+      leavesWork |= owner.isInterface() && functions.isEmpty();
+    } else if (Harmless.isSynchronous(owner, method)) {
+      storesObjects |= FieldUse.changes(method) && !passesOnlyValues(method)
+          && owner.getName().startsWith("java.util.");
+    } else if (!isJdk(owner) || isFunction(owner)) {
+      callUnknown(method);
+    } else {
+      leavesWork |= !(visit.awaited() && Harmless.endsWithItsFuture(method));
     }
-    String name = method.name();
-    return takesCode && (isFuture(owner) || isFuture(signature.returnType())
-            || Executor.class.isAssignableFrom(owner))
-        || owner.getName().startsWith("java.lang.Thread") && name.startsWith("start")
-        || owner == Timer.class && name.startsWith("schedule")
-        || BlockingQueue.class.isAssignableFrom(owner) && name.matches("(add|offer|put).*")
-        || name.matches("fork|submit|invokeAny|subscribe|parallel|parallelStream")
-        || name.equals("invokeAll") && signature.parameterCount() > 1
-        || method.descriptor().contains("/CompletionHandler;");
   }
 
-  private static boolean isCallback(Class<?> type) {
-    return type.isInterface() && !type.isSealed() && !NO_CALLBACKS.contains(type)
-        && (type.getName().matches(".*(Callback|Listener|Observer|Subscriber)")
-            || Arrays.stream(type.getMethods())
-                .filter(method -> Modifier.isAbstract(method.getModifiers())).count() == 1);
+  private void callUnknown(Member method) {
+    callsUnknown = true;
+    leavesWork |= !passesOnlyValues(method);
+  }
+
+  private boolean passesOnlyValues(Member method) {
+    MethodType signature = signature(method.descriptor());
+    return Harmless.isValue(signature.returnType())
+        && signature.parameterList().stream().allMatch(Harmless::isValue);
+  }
+
+  private static boolean isFunction(Class<?> type) {
+    return type.isAnnotationPresent(FunctionalInterface.class);
+  }
+
+  private static boolean isApi(Class<?> type) {
+    return type.getPackage() == Context.class.getPackage()
+        && Modifier.isPublic(type.getModifiers());
   }
 
   private static boolean isFuture(Class<?> type) {
@@ -216,7 +302,7 @@ final class CodeScan {
   }
 
   private boolean isApplication(Class<?> type) {
-    return !isJdk(type) && organisation(type).equals(organisation(root));
+    return !isJdk(type) && !isApi(type) && organisation(type).equals(organisation(root));
   }
 
   /** Returns "com.example" for com.example.shop, and "shop" for shop.orders. */
@@ -225,8 +311,8 @@ final class CodeScan {
     return parts.length > 1 && parts[0].length() <= 3 ? parts[0] + "." + parts[1] : parts[0];
   }
 
-  private MethodType signature(Member method) {
-    return MethodType.fromMethodDescriptorString(method.descriptor(), root.getClassLoader());
+  private MethodType signature(String descriptor) {
+    return MethodType.fromMethodDescriptorString(descriptor, root.getClassLoader());
   }
 
   private Class<?> load(String name) throws ClassNotFoundException {

@@ -27,6 +27,7 @@ final class Definition<E> {
   final Set<String> coalesced = new HashSet<>();
   final Map<String, Redelivery> redelivery = new TreeMap<>(); // by method; "" for all others
   final List<CodeScan.Callback> constructionCode = new ArrayList<>();
+  List<CodeScan.Callback> applyCode = List.of();
   List<CodeScan.Callback> activationCode = List.of();
   List<CodeScan.Callback> deactivationCode = List.of();
   int maxConcurrency;

@@ -100,7 +100,7 @@ public final class EntityType<E> {
         definition.name + " already has events; declare all kinds as one sealed interface");
     edit().eventType = eventType;
     definition.apply = (BiConsumer<E, Object>) Objects.requireNonNull(apply);
-    definition.constructionCode.add(Callback.of(apply));
+    definition.applyCode = List.of(Callback.of(apply));
     return this;
   }
 

@@ -20,7 +20,7 @@ final class Guard<E> {
     private byte[] start; // the state before it, on a testing node
 
     boolean leavesWork() {
-      return method.leavesWork;
+      return method.mayLeaveWork(wasExposed);
     }
   }
 
@@ -175,7 +175,7 @@ final class Guard<E> {
     pass.method.noteRejection();
     rejected = true;
     justRejected = true;
-    return !pass.method.leavesWork && changes.events.isEmpty() && baseline.holds()
+    return !pass.leavesWork() && changes.events.isEmpty() && baseline.holds()
         && journal.hidesNothing();
   }
 
@@ -186,7 +186,7 @@ final class Guard<E> {
    */
   boolean end(Pass pass, Changes changes) {
     if (pass.reads) {
-      retired |= changes.isUndone() && pass.method.leavesWork;
+      retired |= changes.isUndone() && pass.leavesWork();
       String field = pass.compares ? baseline.changedField() : null;
       if (field != null && !settleChangeDuringRead(field, pass, changes)) {
         return false;

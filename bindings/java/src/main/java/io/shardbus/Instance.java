@@ -148,10 +148,9 @@ final class Instance<E> {
   private Report report(Turn turn, Context context) {
     try {
       if (context.pass != null) {
-        // The node would take a tell that is done for the first write, and commit the hooks.
-        context.changes.needsRecovery |= context.changes.isUndone() && journal.isNew()
-            && (type.onActivate != null || type.onDeactivate != null)
-            && turn.isInvoke() && !type.onlyReads(turn) && turn.calls.get(0).correlation().isNil();
+        if (journal.isNew() && turn.isInvoke() && !type.onlyReads(turn)) {
+          endFirstWrite(turn, context.changes);
+        }
         if (!guard.end(context.pass, context.changes)) {
           return Report.REPLACE;
         }
@@ -162,6 +161,18 @@ final class Instance<E> {
       rolledBack = true; // also after a reader, since the state cannot be stored
     }
     return context.changes.report(turn, type, context.origin.session().welcome);
+  }
+
+  private void endFirstWrite(Turn turn, Changes changes) {
+    if (!changes.hasRefusals()) {
+      if (!turn.calls.get(0).method().startsWith("$")) {
+        journal.noteWrite();
+      }
+    } else if (turn.calls.get(0).correlation().isNil() && turns.session.welcome.hasCalls()
+        && (type.onActivate != null || type.onDeactivate != null)) {
+      // The node would take a tell that is done for the first write, and commit the hooks.
+      changes.undo("the tell could not run", false);
+    }
   }
 
   private Object activate(Turn turn, Context context) {
@@ -334,7 +345,9 @@ final class Instance<E> {
       context.end();
       // Rejections are common, so they avoid a recovery if they can.
       changes.undo(describe(error), type.methods.get(request.method()).readOnly()
-          || error instanceof RejectedException && guard.survivesRejection(context.pass, changes));
+          || error instanceof RejectedException
+              && !context.cancellation.isSignalled() // an interrupt ends a wait, but not the work
+              && guard.survivesRejection(context.pass, changes));
     }
   }
 

@@ -2,6 +2,7 @@ package io.shardbus;
 
 import java.lang.System.Logger.Level;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 
 /** Keeps an entity object in step with its saved state, events and revision. */
@@ -12,7 +13,8 @@ final class Journal<E> {
   private long revision;
   private long stateRevision;
   private byte[] stored; // a state that need not be written again
-  private boolean isNew;
+  private List<InitialStates.Defaults> defaults = List.of();
+  private volatile boolean isNew;
   private boolean needsFirstSnapshot; // because its events alone would not recover it
 
   Journal(Storage<E> storage) {
@@ -29,7 +31,7 @@ final class Journal<E> {
     entity = object;
     if (!type.durable) {
       if (data != null && type.stateType != null) {
-        storage.initial.load(entity, storage.readMoved(data, entity));
+        defaults = storage.initial.load(entity, storage.readMoved(data, entity));
       }
       return;
     }
@@ -45,7 +47,7 @@ final class Journal<E> {
       long version = recovery.at(2).number();
       byte[] state = recovery.at(3).bytes();
       byte[] current = upgrade("State", version, state, type.stateType, type.upgradeState);
-      storage.initial.load(entity, storage.readState(current, source(version), entity));
+      defaults = storage.initial.load(entity, storage.readState(current, source(version), entity));
       stored = version == type.version && recovery.at(4).items().isEmpty() ? state : null;
     }
     for (Field event : recovery.at(4).items()) {
@@ -53,6 +55,16 @@ final class Journal<E> {
       byte[] current =
           upgrade("Event", version, event.at(1).bytes(), type.eventType, type.upgradeEvent);
       type.apply.accept(entity, storage.read(current, type.eventType, source(version)));
+    }
+    checkDefaults();
+  }
+
+  private void checkDefaults() {
+    String problem = defaults.isEmpty() ? null : storage.initial.checkDefaults(entity, defaults);
+    if (problem != null && type.durable) {
+      throw Checks.invalid(problem);
+    } else if (problem != null) { // refusing a move would lose the rest of the state too
+      storage.logOnce(Level.ERROR, problem);
     }
   }
 
@@ -97,6 +109,7 @@ final class Journal<E> {
 
   /** Returns null if the type has no state. Throws while the object can still keep its state. */
   byte[] saveForMove() {
+    checkDefaults();
     return type.stateType == null ? null : storage.writeState(entity);
   }
 
@@ -122,6 +135,7 @@ final class Journal<E> {
     if (changes.isUndone() || changes.erase || type.stateType == null) {
       return null;
     }
+    checkDefaults();
     if (type.eventType == null || isRegularSnapshotDue()) {
       return save(changes);
     }
@@ -134,7 +148,11 @@ final class Journal<E> {
     }
   }
 
-  /** Whether nothing was stored when it was recovered. */
+  void noteWrite() {
+    isNew = false;
+  }
+
+  /** Whether nothing was stored when it was recovered, and no write has succeeded since. */
   boolean isNew() {
     return isNew;
   }

@@ -19,6 +19,14 @@ import java.util.stream.Stream;
 
 /** Finds the mutable objects in a state, and redirects an entity's references to them. */
 final class References {
+  /** A field that refers to an object, itself or through an AtomicReference. */
+  record Holder(Class<?> owner, String name, boolean isBox) {
+    @Override
+    public String toString() {
+      return owner.getSimpleName() + "." + name;
+    }
+  }
+
   private static final int STATE_DEPTH = 8;
   private static final int ENTITY_DEPTH = 4;
   private static final int ITEMS_MAX = 64; // of each container in an initial state
@@ -110,6 +118,20 @@ final class References {
         }
       }
       level = next;
+    }
+    return found;
+  }
+
+  /** Returns the fields of these objects that refer to the part. */
+  static List<Holder> holders(Set<Object> owners, Object part) {
+    List<Holder> found = new ArrayList<>();
+    for (Object owner : owners) {
+      for (Layouts.Slot slot : slots(owner)) {
+        Object value = slot.read(owner);
+        if (value == part || value instanceof AtomicReference<?> box && box.get() == part) {
+          found.add(new Holder(owner.getClass(), slot.field().getName(), value != part));
+        }
+      }
     }
     return found;
   }

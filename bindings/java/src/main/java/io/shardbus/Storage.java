@@ -65,6 +65,15 @@ final class Storage<E> {
     }
   }
 
+  /** Encodes a part of a state only to compare it, or returns null. */
+  byte[] packPart(Object part) {
+    try {
+      return codec.encode(part);
+    } catch (ShardbusException needsItsOwner) {
+      return null;
+    }
+  }
+
   /** Packs a spare object that has recovered from these. Returns null if there can be none. */
   byte[] replay(E live, byte[] state, List<byte[]> events) {
     try {
