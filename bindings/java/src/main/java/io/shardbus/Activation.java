@@ -58,6 +58,16 @@ final class Activation {
     advance();
   }
 
+  /** Returns the turn to the node unless it has started. That needs no free thread. */
+  synchronized void recall(Turn turn) {
+    turn.recalled = true;
+    if (running.contains(turn) && turn.claim()) {
+      running.remove(turn);
+      turns.post(turn, Report.of(Report.Outcome.EXPIRED, null));
+    }
+    advance();
+  }
+
   /** Names the handlers and hooks that have not returned. */
   synchronized List<String> unfinished() {
     return running.stream().map(turn -> (turn.isInvoke() ? turn.calls.get(0).method() : "a hook")
@@ -67,7 +77,7 @@ final class Activation {
   synchronized void advance() {
     for (Turn turn = take(); turn != null; turn = take()) {
       Turn first = turn;
-      Threads.run(turns.host.handlers, () -> run(first));
+      turns.link.runOn(turns.host.handlers, () -> run(first));
     }
   }
 
@@ -78,6 +88,10 @@ final class Activation {
       queue.removeIf(this::trySkip);
     }
     Turn turn = queue.peek();
+    while (turn != null && turn.recalled && (running.isEmpty() || mayOverlap(turn))) {
+      turns.post(queue.remove(), Report.of(Report.Outcome.EXPIRED, null));
+      turn = queue.peek();
+    }
     if (turn == null || !running.isEmpty() && !mayOverlap(turn)) {
       return null;
     }
@@ -112,8 +126,11 @@ final class Activation {
       Turn turn = next;
       Thread.interrupted(); // a handler's interrupt must not reach the next one
       Context context = new Context(turns, turn, type, instance, () -> discarded);
+      turn.start();
       CompletableFuture<Report> ran = instance.run(turn, context);
+      turn.thread = null;
       if (!ran.isDone()) {
+        turns.release(turn);
         ran.thenAccept(early ->
             instance.conclude(turn, context, early, report -> finish(turn, report, false)));
         return;
@@ -138,6 +155,7 @@ final class Activation {
   /** Returns a further turn for the calling thread, if it wants one and there is one. */
   private synchronized Turn finish(Turn turn, Report report, boolean wantsNext) {
     running.remove(turn);
+    turn.micros = turn.microsSoFar();
     if (!turn.isInvoke()) {
       handedOver = turn.reason != null || turn.mode == Turn.LOAD_ONLY
           || turn.mode == Turn.RESUME && report.outcome() != Report.Outcome.DONE;

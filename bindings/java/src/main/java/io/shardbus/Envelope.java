@@ -1,9 +1,11 @@
 package io.shardbus;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessageUnpacker;
+import org.msgpack.value.Value;
 
 /** A received envelope and its encoded size, which counts against credit. */
 record Envelope(long kind, Field fields, int size) {
@@ -38,7 +40,14 @@ record Envelope(long kind, Field fields, int size) {
   /** Returns the content of an error, REJECT or NO_SESSION. */
   ShardbusException error() {
     return kind == Wire.ERROR
-        ? new ShardbusException((int) body(0).number(), body(1).text())
+        ? new ShardbusException((int) body(0).number(), body(1).text(), retryAfter())
         : new ShardbusException((int) body(0).get("code").number(), body(0).get("text").text());
+  }
+
+  private Duration retryAfter() {
+    Value advice = body(2).value();
+    double ms = advice.isIntegerValue() ? advice.asIntegerValue().toDouble() : -1;
+    return body(0).number() == ErrorCode.OVERLOADED.number() && ms >= 0 && ms <= Wire.TIME_LEFT_MS
+        ? Duration.ofMillis((long) ms) : null;
   }
 }

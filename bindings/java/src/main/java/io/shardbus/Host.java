@@ -7,7 +7,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
@@ -16,7 +15,7 @@ import java.util.stream.Collectors;
 final class Host implements Role {
   final Map<String, Definition<?>> types = new LinkedHashMap<>();
   final Map<String, Storage<?>> storages = new HashMap<>();
-  final ForkJoinPool handlers;
+  final Dispatcher handlers;
   final CompletableFuture<Void> left = new CompletableFuture<>();
   final AtomicLong progress = new AtomicLong(); // grows with each report and part
   final AtomicReference<String> loss = new AtomicReference<>(); // the first one while leaving
@@ -24,6 +23,7 @@ final class Host implements Role {
   volatile List<String> abandoned = List.of(); // by the end of the latest session
   private final Map<String, Object> process;
   private final long maxPauseMs;
+  private volatile Link link; // null until the first session
   private PauseWatch pauses;
   private Turns turns; // of the current session
   private boolean leaving;
@@ -38,7 +38,7 @@ final class Host implements Role {
     }
     process = ProcessInfo.describe(options);
     maxPauseMs = options.maxPauseMs;
-    handlers = Threads.pool("shardbus-handler", options.threads);
+    handlers = new Dispatcher("shardbus-handler", options.threads, () -> link.wake());
   }
 
   @Override
@@ -50,8 +50,8 @@ final class Host implements Role {
   public Map<String, Object> hello() {
     Map<String, Object> behaviours = new HashMap<>();
     types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
-    List<String> features = new ArrayList<>(
-        List.of("lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock"));
+    List<String> features = new ArrayList<>(List.of(
+        "lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock", "slots"));
     if (hasViews()) {
       features.add("views");
     }
@@ -81,6 +81,7 @@ final class Host implements Role {
 
   @Override
   public void opened(Link link, Session session) {
+    this.link = link;
     turns = new Turns(this, link, session);
     pauses = new PauseWatch(session.welcome.pingMs(), maxPauseMs);
   }
@@ -88,6 +89,12 @@ final class Host implements Role {
   @Override
   public void tick(long now) {
     pauses.tick(now);
+    turns.tick(now);
+  }
+
+  @Override
+  public long tend(long now) {
+    return handlers.tend() ? 1 : turns == null ? Clock.NEVER : turns.patienceMs(now);
   }
 
   @Override
@@ -124,7 +131,7 @@ final class Host implements Role {
     if (turns == null) {
       left.complete(null);
     } else if (!leaving) {
-      turns.session.send(Wire.envelope(Wire.OFFER, List.of()));
+      turns.sendAfterReports(Wire.envelope(Wire.OFFER, List.of()));
     }
     leaving = true;
   }

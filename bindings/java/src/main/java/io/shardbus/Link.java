@@ -9,7 +9,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
@@ -33,16 +32,20 @@ final class Link {
   final Capacity capacity;
   final SendQueue queue;
   final Pressure pressure = new Pressure();
+  final Pauses pauses = new Pauses();
   final long timeoutMs;
   final RetryPolicy retry;
   final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final CompletableFuture<Void> opened = new CompletableFuture<>();
   private final Role role;
-  private final ForkJoinPool callbacks;
+  private final Dispatcher callbacks;
+  private final Thread thread = Threads.daemon("shardbus-io", this::run);
   private final Selector selector;
   private final ZMQ.Context context;
   private final Connector connector;
-  private List<Runnable> tasks = new ArrayList<>(); // guarded by this
+  private List<Runnable> tasks = new ArrayList<>(); // guarded by this, like the next two
+  private boolean woken; // for these tasks
+  private boolean attentive = true; // the next round begins within a millisecond
   private volatile boolean stopping;
   private volatile int payloadLimit = Wire.PAYLOAD_BYTES;
   private Session session;
@@ -60,7 +63,7 @@ final class Link {
     queue = new SendQueue(capacity, role.isWorker() ? new AskLimit() : null, this::execute);
     timeoutMs = options.timeoutMs;
     retry = options.retry;
-    callbacks = Threads.pool("shardbus-callback", options.threads);
+    callbacks = new Dispatcher("shardbus-callback", options.threads, this::wake);
     selector = Selector.open();
     context = ZMQ.context(1);
     // JeroMQ would print these. It may signal a socket that has just finished closing.
@@ -78,7 +81,7 @@ final class Link {
     } catch (IOException e) {
       throw new ShardbusException(ErrorCode.EXHAUSTED, "cannot open a selector: " + e, e);
     }
-    Threads.daemon("shardbus-io", link::run).start();
+    link.thread.start();
     try {
       link.opened.get(options.connectTimeoutMs, TimeUnit.MILLISECONDS);
       return link;
@@ -114,18 +117,49 @@ final class Link {
 
   /** Runs the task on the I/O thread, in order. False: the link has stopped. */
   boolean execute(Runnable task) {
-    boolean first;
+    return enqueue(task, true);
+  }
+
+  /**
+   * As {@link #execute}, but lets a thread of a {@link Dispatcher} finish its work first, for up to
+   * a millisecond. What that work produces then leaves in one frame.
+   */
+  boolean executeSoon(Runnable task) {
+    return enqueue(task, !Threads.isPooled());
+  }
+
+  private boolean enqueue(Runnable task, boolean urgent) {
     synchronized (this) {
       if (stopping) {
         return false;
       }
-      first = tasks.isEmpty();
       tasks.add(task);
+      if (woken || attentive && !urgent) {
+        return true;
+      }
     }
-    if (first) {
-      selector.wakeup();
-    }
+    wake();
     return true;
+  }
+
+  /** Lets the I/O thread run its tasks now. */
+  void wake() {
+    synchronized (this) {
+      if (woken || tasks.isEmpty()) {
+        return;
+      }
+      woken = true;
+    }
+    selector.wakeup();
+  }
+
+  /** Runs the task on the dispatcher. Those from one round of the I/O thread start together. */
+  void runOn(Dispatcher dispatcher, Runnable task) {
+    if (Thread.currentThread() == thread && !stopping) {
+      dispatcher.add(task);
+    } else {
+      dispatcher.execute(task);
+    }
   }
 
   /** Queues a call for which capacity is reserved, or throws STOPPED. */
@@ -148,7 +182,7 @@ final class Link {
 
   /** Runs code of the application where it may block. */
   void callBack(Runnable task) {
-    Threads.run(callbacks, task);
+    runOn(callbacks, task);
   }
 
   /** Completes a future of the application where its callbacks may block. */
@@ -230,7 +264,8 @@ final class Link {
       fault = new ShardbusException(ErrorCode.INTERNAL, "the I/O thread failed: " + e, e);
     }
     removeHook.run();
-    callbacks.shutdown();
+    pauses.close();
+    callbacks.shutDown();
     opened.completeExceptionally(stopped());
     if (fault == null) {
       ended.complete(null);
@@ -251,16 +286,23 @@ final class Link {
         ? connector.error().getMessage() : "the node grants no credit; slow down");
     boolean busy = session != null && exchange(now);
     queue.tells.tick(now);
+    long patience = Math.min(role.tend(now), callbacks.tend() ? 1 : TICK_MS);
     if (busy) {
       emptyWakeups = 0;
     } else {
-      await(Math.max(1, Math.min(TICK_MS, queue.nextDeadline() - now)));
+      await(Math.max(1, Math.min(patience, queue.nextDeadline() - now)));
     }
   }
 
   // JeroMQ signals a socket before it publishes the cause. If that wakeup has preempted its thread,
   // polling again at once would spin for a whole time slice.
   private void await(long waitMs) throws IOException {
+    synchronized (this) {
+      attentive = waitMs == 1;
+      if (!attentive && !tasks.isEmpty()) {
+        return;
+      }
+    }
     if (emptyWakeups > 1) {
       LockSupport.parkNanos(1000);
     }
@@ -272,6 +314,8 @@ final class Link {
     synchronized (this) {
       due = tasks;
       tasks = new ArrayList<>();
+      woken = false;
+      attentive = true;
     }
     due.forEach(Runnable::run);
   }
@@ -360,6 +404,7 @@ final class Link {
     } finally {
       connector.close();
       if (session != null) {
+        role.tick(Clock.now()); // sends the last reports
         session.send(Wire.envelope(Wire.GOODBYE));
         session.dealer.flush();
         session.dealer.close(session.dealer.failure() == null ? LINGER_MS : 0);

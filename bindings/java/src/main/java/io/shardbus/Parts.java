@@ -55,6 +55,9 @@ final class Parts {
 
   /** Sends what exceeds one report at once, since changes keep their order. Returns the rest. */
   byte[] sendExcess(long turn, byte[] changes) {
+    if (changes.length <= session.welcome.payloadBytes()) {
+      return changes;
+    }
     ByteBuffer rest = ByteBuffer.wrap(changes);
     while (rest.remaining() > session.welcome.payloadBytes()) {
       sendPart(turn, rest);

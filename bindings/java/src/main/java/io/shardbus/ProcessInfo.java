@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 
 /** Makes the key "process" of a worker's HELLO, within the limits of lib/wire/WORKERS.md. */
@@ -19,7 +20,7 @@ final class ProcessInfo {
         "id", host.substring(0, Math.min(host.length(), 100)) + ":" + ProcessHandle.current().pid(),
         "language", "java", "package", VERSION,
         "addresses", options.addresses.stream().distinct().count(),
-        "max_pause_ms", options.maxPauseMs);
+        "max_pause_ms", options.maxPauseMs, "slots", List.of(options.threads));
   }
 
   // getLocalHost comes second, because it may wait for a name server.

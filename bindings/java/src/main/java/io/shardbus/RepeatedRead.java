@@ -1,7 +1,6 @@
 package io.shardbus;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
 /**
  * An ask of a watch or query, which is repeated after transient errors. It changes nothing, so a
@@ -54,9 +53,9 @@ final class RepeatedRead {
   private void answered(byte[] bytes, ShardbusException error) {
     boolean passing = error != null && isTransient(error.code());
     ShardbusException obstacle = passing ? link.lastingObstacle() : null;
-    if (passing && obstacle == null && Clock.now() + 2 * PAUSE_MS < deadline) {
-      CompletableFuture.delayedExecutor(PAUSE_MS, TimeUnit.MILLISECONDS, Runnable::run)
-          .execute(this::send);
+    long pause = passing ? Math.max(PAUSE_MS, Pauses.advisedMs(error, deadline)) : 0;
+    if (passing && obstacle == null && Clock.now() + pause + PAUSE_MS < deadline) {
+      link.pauses.after(pause, this::send);
     } else {
       link.complete(reply, obstacle == null ? error : obstacle, () -> bytes);
     }

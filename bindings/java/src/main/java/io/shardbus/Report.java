@@ -23,8 +23,4 @@ record Report(
     return new Report(outcome, text == null ? null : Wire.shorten(text).getBytes(UTF_8),
         List.of(), List.of(), false);
   }
-
-  static byte[] envelope(long turn, Outcome outcome, byte[] data) {
-    return Wire.array(Wire.COMPLETED, 0, null, new Object[][] {{turn, outcome.ordinal(), data}});
-  }
 }

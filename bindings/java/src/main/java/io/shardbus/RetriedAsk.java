@@ -2,9 +2,7 @@ package io.shardbus;
 
 import java.util.Arrays;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.msgpack.core.MessagePack;
 
@@ -44,14 +42,14 @@ final class RetriedAsk {
   private void failed(ShardbusException error) {
     double backoff = Math.min(Math.scalb((double) policy.backoff().toMillis(), attempts++),
         policy.backoffMax().toMillis());
-    long pause = 1 + (long) (backoff * ThreadLocalRandom.current().nextDouble(0.5, 1));
+    long pause = Math.max(Pauses.advisedMs(error, ask.deadline()),
+        1 + (long) (backoff * ThreadLocalRandom.current().nextDouble(0.5, 1)));
     // If a node has stopped, another may be up.
     boolean passing = error.code().retry() != ErrorCode.Retry.NO
         || error.code() == ErrorCode.STOPPED;
     if (passing && !link.isStopping() && !ask.result().isDone()
         && attempts < policy.maxAttempts() && Clock.now() + pause < ask.deadline()) {
-      CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS, Runnable::run)
-          .execute(uncertain == null ? this::attempt : this::checkDeduplication);
+      link.pauses.after(pause, uncertain == null ? this::attempt : this::checkDeduplication);
     } else {
       giveUp(error);
     }

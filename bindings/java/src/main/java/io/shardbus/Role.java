@@ -22,8 +22,13 @@ interface Role {
   /** Gets every envelope. */
   default void received(Envelope envelope) {}
 
-  /** Comes in every round of an open session. */
+  /** Comes in every round of an open session, before queued messages are sent. */
   default void tick(long now) {}
+
+  /** Ends every round. Returns the most milliseconds until the next one. */
+  default long tend(long now) {
+    return Clock.NEVER;
+  }
 
   /** Returns what this process has done to lose its session, or null. */
   default String explainEnd() {

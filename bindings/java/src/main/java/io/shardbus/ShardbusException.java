@@ -1,11 +1,15 @@
 package io.shardbus;
 
+import java.time.Duration;
+import java.util.Optional;
+
 /** An error from a node, an entity or this library. Switch on {@link #code()}. */
 public class ShardbusException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   private final int number;
   private final String text;
+  private final Duration retryAfter; // or null
 
   /** Creates an error; the text says what went wrong and what to do about it. */
   public ShardbusException(ErrorCode code, String text) {
@@ -18,9 +22,14 @@ public class ShardbusException extends RuntimeException {
   }
 
   ShardbusException(int number, String text) {
+    this(number, text, null);
+  }
+
+  ShardbusException(int number, String text, Duration retryAfter) {
     super(ErrorCode.of(number).wireName() + ": " + text);
     this.number = number;
     this.text = text;
+    this.retryAfter = retryAfter;
   }
 
   /** Returns the kind of error, with its retry advice and whether the effect may exist. */
@@ -31,6 +40,11 @@ public class ShardbusException extends RuntimeException {
   /** Returns the code on the wire, also one that this version does not know. */
   public int number() {
     return number;
+  }
+
+  /** Returns how long to wait before trying again, if a node said so with OVERLOADED. */
+  public Optional<Duration> retryAfter() {
+    return Optional.ofNullable(retryAfter);
   }
 
   /** Returns the message without the name of the code. */

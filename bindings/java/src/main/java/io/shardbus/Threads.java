@@ -5,7 +5,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ForkJoinWorkerThread;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -77,18 +76,6 @@ final class Threads {
       thread.setContextClassLoader(loader);
       return thread;
     }, null, true, 0, Short.MAX_VALUE, size, saturated -> true, 10, TimeUnit.SECONDS);
-  }
-
-  /** Runs the task in the pool, or here if that is shut down. No interrupt outlasts a task. */
-  static void run(ForkJoinPool pool, Runnable task) {
-    try {
-      pool.execute(() -> {
-        Thread.interrupted();
-        task.run();
-      });
-    } catch (RejectedExecutionException closed) {
-      task.run();
-    }
   }
 
   /** Waits, despite interrupts, until the future is done or progress has stalled for a timeout. */

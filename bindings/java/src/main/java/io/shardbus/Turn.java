@@ -28,6 +28,11 @@ final class Turn {
   final long stateLimit; // 0 without the transfer feature
   final boolean keep;
   final Cancellation cancellation = new Cancellation();
+  volatile Thread thread; // until its code returns, perhaps with an unfinished future
+  long micros; // that it took; set before its report is posted
+  boolean recalled; // guarded by its activation
+  boolean holdsSlot; // I/O thread only
+  private long startedAt;
   private final AtomicBoolean claimed = new AtomicBoolean();
 
   Turn(Envelope envelope, byte[] state) {
@@ -83,6 +88,15 @@ final class Turn {
       latest = Math.max(latest, call.deadline());
     }
     return latest;
+  }
+
+  void start() {
+    startedAt = System.nanoTime();
+    thread = Thread.currentThread();
+  }
+
+  long microsSoFar() {
+    return (System.nanoTime() - startedAt + 999) / 1000;
   }
 
   /** Starting a turn and skipping it compete for this. True for the winner. */

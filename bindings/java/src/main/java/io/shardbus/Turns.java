@@ -17,18 +17,24 @@ import java.util.Set;
  */
 final class Turns {
   private static final int SAVE = 3;
+  private static final int CHECKS_PER_QUIET_TIME = 8;
 
   final Host host;
   final Link link;
   final Session session;
   private final InboundCredit credit;
   private final Parts parts;
+  private final Reports reports;
+  private final Slots slots;
+  private final boolean hasSlots;
   private final Map<Long, Activation> activations = new HashMap<>();
   private final Map<Long, Turn> unreported = new HashMap<>();
   private final Set<Activation> stalled = new LinkedHashSet<>();
   private volatile boolean returning;
   private volatile Instant testTime; // null unless the node was started for testing
   private boolean ended;
+  private boolean active; // a turn has come or gone in this round
+  private long activeAt;
 
   Turns(Host host, Link link, Session session) {
     this.host = host;
@@ -36,6 +42,26 @@ final class Turns {
     this.session = session;
     credit = new InboundCredit(session);
     parts = new Parts(session);
+    reports = new Reports(session);
+    slots = new Slots(host.handlers.pool, reports);
+    hasSlots = session.welcome.hasSlots();
+  }
+
+  void tick(long now) {
+    slots.check(now);
+    reports.flush();
+  }
+
+  /** Returns how soon the running turns need another look. Long handlers need few. */
+  long patienceMs(long now) {
+    activeAt = active ? now : activeAt;
+    active = false;
+    return unreported.isEmpty() ? Clock.NEVER : (now - activeAt) / CHECKS_PER_QUIET_TIME;
+  }
+
+  void sendAfterReports(byte[] envelope) {
+    reports.flush();
+    session.send(envelope);
   }
 
   void received(Envelope envelope) {
@@ -59,12 +85,7 @@ final class Turns {
           activation.cancel(discard);
         }
       }
-      case Wire.ABORT -> {
-        Turn turn = unreported.get(envelope.body(0).number());
-        if (turn != null) {
-          turn.cancellation.request(link::callBack);
-        }
-      }
+      case Wire.ABORT -> abort(unreported.get(envelope.body(0).number()), envelope.body(1).flag());
       case Wire.CLOCK -> setClock(envelope.body(0).number(), envelope.body(1).number());
       case Wire.PART -> parts.receive(envelope.body(0).number(), envelope.body(1).bytes());
       case Wire.PART_ACK -> {
@@ -77,6 +98,14 @@ final class Turns {
       }
       case Wire.REJECT -> Link.LOG.log(Level.ERROR, envelope.error().getMessage());
       default -> {}
+    }
+  }
+
+  private void abort(Turn turn, boolean recalls) {
+    if (turn != null && !recalls) {
+      turn.cancellation.request(link::callBack);
+    } else if (turn != null && activations.containsKey(turn.activation)) {
+      activations.get(turn.activation).recall(turn);
     }
   }
 
@@ -98,6 +127,10 @@ final class Turns {
       report(turn, Report.of(Report.Outcome.INACTIVE, "this worker does not host " + turn.type));
     } else {
       unreported.put(turn.number, turn);
+      active = true;
+      if (hasSlots && turn.reason == null) {
+        slots.take(turn);
+      }
       activations.computeIfAbsent(turn.activation, number -> new Activation(this, type, number))
           .add(turn);
     }
@@ -123,13 +156,15 @@ final class Turns {
 
   private void report(Turn turn, Report report) {
     unreported.remove(turn.number);
+    turn.holdsSlot = false;
+    active = true;
     if (ended) {
       return;
     }
     host.progress.incrementAndGet();
     // Answers do not wait for credit: the asks that hold it may be waiting for them.
     report.answers().forEach(session::spend);
-    report.effects().forEach(session::send);
+    report.effects().forEach(this::sendAfterReports);
     byte[] data = report.data();
     if (turn.reason == StopReason.MOVED && report.outcome() == Report.Outcome.FAILED
         && data != null) {
@@ -137,6 +172,9 @@ final class Turns {
           + new String(data, UTF_8));
     }
     boolean hasData = data != null && report.outcome() == Report.Outcome.DONE;
+    if (hasData && data.length > session.welcome.payloadBytes()) {
+      reports.flush(); // its parts follow the earlier changes
+    }
     if (hasData && host.types.get(turn.type).durable) {
       complete(turn, report.outcome(), parts.sendExcess(turn.number, data));
     } else if (hasData && turn.stateLimit > 0 && data.length > Parts.INLINE_STATE_BYTES) {
@@ -150,12 +188,14 @@ final class Turns {
   }
 
   private void complete(Turn turn, Report.Outcome outcome, byte[] data) {
-    byte[] envelope = Report.envelope(turn.number, outcome, data);
     if (turn.reason == StopReason.MOVED) {
       // The entity's next host must not overtake the messages that it sent from here.
-      link.queue.afterQueued(() -> session.send(envelope));
+      link.queue.afterQueued(() -> {
+        reports.add(turn, outcome, data);
+        reports.flush();
+      });
     } else {
-      session.send(envelope);
+      reports.add(turn, outcome, data);
     }
   }
 
@@ -182,7 +222,18 @@ final class Turns {
   }
 
   void post(Turn turn, Report report) {
-    link.execute(() -> report(turn, report));
+    link.executeSoon(() -> report(turn, report));
+  }
+
+  void release(Turn turn) {
+    if (hasSlots) {
+      long micros = turn.microsSoFar();
+      link.executeSoon(() -> {
+        if (!ended) {
+          slots.release(turn, micros);
+        }
+      });
+    }
   }
 
   boolean isTesting() {
@@ -194,7 +245,7 @@ final class Turns {
     byte[] none = new byte[0];
     link.execute(() -> {
       if (!ended) {
-        session.send(Wire.envelope(Wire.EFFECT, activation, SAVE, none, 0, 0, "", none));
+        sendAfterReports(Wire.envelope(Wire.EFFECT, activation, SAVE, none, 0, 0, "", none));
       }
     });
   }

@@ -16,6 +16,11 @@ record Welcome(long session, String node, long creditCount, long creditBytes, in
         map.get("features").items().stream().map(Field::text).toList());
   }
 
+  /** Whether the node has the feature of lib/wire/SLOTS.md. */
+  boolean hasSlots() {
+    return features.contains("slots");
+  }
+
   /** Whether the node has the feature of lib/wire/CALLS.md. */
   boolean hasCalls() {
     return features.contains("calls");

@@ -93,7 +93,7 @@ public final class Worker extends Caller {
         && link.execute(host::returnUnstarted)
         && !Threads.await(host.left, timeoutMs, host.progress::get);
     ShardbusException undelivered = link.close(timeoutMs);
-    host.handlers.shutdownNow();
+    host.handlers.pool.shutdownNow();
     String loss = host.loss.getAndSet(null);
     if (stuck) {
       String text = "the worker stopped before the node had all its entities"
