@@ -25,8 +25,8 @@ final class Dispatcher implements Executor {
   private final AtomicInteger unserved = new AtomicInteger(); // tasks that no thread has claimed
   private final AtomicInteger starting = new AtomicInteger(); // threads that were asked for
   private int slowness = 2 * SLOW_FROM; // not locked, since a lost update only shifts an estimate
-  private boolean added; // this and the rest belong to the I/O thread
-  private boolean watching;
+  private volatile boolean added;
+  private boolean watching; // this and the next belong to the I/O thread
   private long checkedAt;
 
   /** A thread runs {@code afterTasks} when it finds no further task. */
@@ -42,31 +42,39 @@ final class Dispatcher implements Executor {
     startThread();
   }
 
-  /** Queues a task until {@link #tend}. I/O thread only. */
+  /** Queues a task for a running thread. The caller sees to it that {@link #tend} follows. */
   void add(Runnable task) {
     tasks.add(task);
     unserved.incrementAndGet();
     added = true;
   }
 
+  boolean isQuick() {
+    return slowness < SLOW_FROM;
+  }
+
+  boolean hasBacklog() {
+    return unserved.get() > 0;
+  }
+
   /** Finds threads for waiting tasks. True: call it again in a millisecond. I/O thread only. */
   boolean tend() {
     long now = System.nanoTime();
     boolean noneComing = starting.get() == 0;
-    boolean late = watching && noneComing && now - checkedAt >= CHECK_NANOS && unserved.get() > 0;
+    boolean late = watching && noneComing && now - checkedAt >= CHECK_NANOS && hasBacklog();
     if (late || !watching || !noneComing) {
       checkedAt = now;
     }
     if (late && !added) {
       weigh(SLOW_WEIGHT);
     }
-    if (slowness >= SLOW_FROM || pool.getActiveThreadCount() >= pool.getParallelism()) {
+    if (!isQuick() || pool.getActiveThreadCount() >= pool.getParallelism()) {
       startAll();
     } else if ((late || added && noneComing) && claim()) {
       startThread();
     }
     added = false;
-    watching = unserved.get() > 0;
+    watching = hasBacklog();
     return watching;
   }
 
@@ -80,7 +88,7 @@ final class Dispatcher implements Executor {
     return unserved.getAndUpdate(count -> Math.max(0, count - 1)) > 0;
   }
 
-  private void startAll() {
+  void startAll() {
     while (claim()) {
       startThread();
     }

@@ -3,21 +3,19 @@ package io.shardbus;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import org.msgpack.core.MessagePack;
-import org.msgpack.core.MessageUnpacker;
 import org.msgpack.value.Value;
 
 /** A received envelope and its encoded size, which counts against credit. */
 record Envelope(long kind, Field fields, int size) {
   /** Splits a frame. Throws MALFORMED if any part of it is no envelope. */
   static List<Envelope> split(byte[] frame) {
-    MessageUnpacker in = MessagePack.newDefaultUnpacker(frame);
+    Unpacker in = new Unpacker(frame);
     List<Envelope> envelopes = new ArrayList<>();
-    for (long start = 0; start < frame.length; start = in.getTotalReadBytes()) {
-      Field fields = Field.read(in, frame.length);
+    for (int start = 0; start < frame.length; start = in.position()) {
+      Field fields = new Field(in.next());
       long kind = fields.at(0).number();
       fields.expect(fields.value().asArrayValue().size() >= 3, "kind, flags and correlation");
-      envelopes.add(new Envelope(kind, fields, (int) (in.getTotalReadBytes() - start)));
+      envelopes.add(new Envelope(kind, fields, in.position() - start));
     }
     return envelopes;
   }

@@ -157,6 +157,11 @@ final class Link {
   void runOn(Dispatcher dispatcher, Runnable task) {
     if (Thread.currentThread() == thread && !stopping) {
       dispatcher.add(task);
+    } else if (Threads.isPooled() && dispatcher.isQuick()) { // as with reads after a write
+      dispatcher.add(task);
+      if (!executeSoon(() -> {})) { // the next round tends it
+        dispatcher.startAll();
+      }
     } else {
       dispatcher.execute(task);
     }
@@ -164,7 +169,8 @@ final class Link {
 
   /** Queues a call for which capacity is reserved, or throws STOPPED. */
   void submit(Call call) {
-    if (!execute(() -> queue.add(call))) {
+    // Callbacks that run one after another often make one call each.
+    if (!enqueue(() -> queue.add(call), !(Threads.isPooled() && callbacks.hasBacklog()))) {
       capacity.release(call.message());
       throw stopped();
     }
@@ -182,7 +188,11 @@ final class Link {
 
   /** Runs code of the application where it may block. */
   void callBack(Runnable task) {
-    runOn(callbacks, task);
+    if (Thread.currentThread() == thread) {
+      runOn(callbacks, task);
+    } else {
+      callbacks.execute(task);
+    }
   }
 
   /** Completes a future of the application where its callbacks may block. */

@@ -2,15 +2,9 @@ package io.shardbus;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.CodingErrorAction;
-import java.util.List;
-import java.util.Map;
-import org.msgpack.core.MessageBufferPacker;
-import org.msgpack.core.MessagePack;
 import org.msgpack.value.Value;
 
 /** Envelope kinds, limits and encoding (lib/wire/PROTOCOL.md). */
@@ -51,8 +45,6 @@ final class Wire {
 
   private static final int TEXT_BYTES = 1024;
   private static final int GREETED = 1;
-  private static final MessagePack.PackerConfig PACKER =
-      new MessagePack.PackerConfig().withBufferSize(64);
 
   private Wire() {}
 
@@ -93,41 +85,6 @@ final class Wire {
   }
 
   static byte[] array(Object... elements) {
-    try (MessageBufferPacker out = PACKER.newBufferPacker()) {
-      write(out, elements);
-      return out.toByteArray();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  private static void write(MessageBufferPacker out, Object value) throws IOException {
-    if (value == null) {
-      out.packNil();
-    } else if (value instanceof Number number) {
-      out.packLong(number.longValue());
-    } else if (value instanceof String text) {
-      byte[] bytes = text.getBytes(UTF_8);
-      out.packRawStringHeader(bytes.length).writePayload(bytes);
-    } else if (value instanceof byte[] bytes) {
-      out.packBinaryHeader(bytes.length).addPayload(bytes);
-    } else if (value instanceof Boolean flag) {
-      out.packBoolean(flag);
-    } else if (value instanceof Object[] elements) {
-      out.packArrayHeader(elements.length);
-      for (Object element : elements) {
-        write(out, element);
-      }
-    } else if (value instanceof Value packed) {
-      out.packValue(packed);
-    } else if (value instanceof Map<?, ?> map) {
-      out.packMapHeader(map.size());
-      for (Map.Entry<?, ?> entry : map.entrySet()) {
-        write(out, entry.getKey());
-        write(out, entry.getValue());
-      }
-    } else {
-      write(out, ((List<?>) value).toArray());
-    }
+    return new Packer().add(elements).toBytes();
   }
 }
