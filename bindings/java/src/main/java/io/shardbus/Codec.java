@@ -14,10 +14,12 @@ import org.msgpack.value.Value;
 
 /** Converts payloads, states and events to and from MessagePack. Thread-safe. */
 final class Codec {
+  static final Consumer<ObjectMapper> UNCHANGED = mapper -> {};
   private static final int PATH_STEPS = 12;
 
   final ObjectMapper mapper;
   private final Purpose purpose;
+  private final FlatValues flat; // null if the application has configured the mapper
 
   Codec(Consumer<ObjectMapper> customizer) {
     this(Purpose.MESSAGE, customizer);
@@ -31,10 +33,15 @@ final class Codec {
     this.purpose = purpose;
     mapper = ValueModel.mapper(purpose, portableKeys);
     customizer.accept(mapper);
+    flat = customizer == UNCHANGED ? new FlatValues(mapper) : null;
   }
 
   byte[] encode(Object value) {
     try {
+      byte[] direct = flat == null ? null : flat.encode(value);
+      if (direct != null) {
+        return direct;
+      }
       if (value instanceof Value raw) {
         try (MessageBufferPacker out = MessagePack.newDefaultBufferPacker()) {
           out.packValue(raw);
@@ -70,6 +77,11 @@ final class Codec {
     }
     byte[] packed = bytes.length == 0 ? new byte[] {MessagePack.Code.NIL} : bytes;
     try {
+      Object direct =
+          flat != null && type instanceof Class<?> plain ? flat.decode(packed, plain) : null;
+      if (direct != null) {
+        return (T) direct;
+      }
       // Also keeps the reader from allocating what a damaged header announces.
       MessageUnpacker in = MessagePack.newDefaultUnpacker(packed);
       in.skipValue();

@@ -23,7 +23,7 @@ public final class Options {
   long queueBytes = 256 << 20;
   int threads = 64;
   boolean portableKeys;
-  Consumer<ObjectMapper> mapper = unchanged -> {};
+  Consumer<ObjectMapper> mapper = Codec.UNCHANGED;
 
   private Options(List<Address> addresses) {
     this.addresses = addresses;
