@@ -56,8 +56,19 @@ class WorkerDirectory {
   // Fails the asks that the worker has of a shard that stopped waiting for it, and logs that.
   // Returns the ids of the busy entities, as far as they are known.
   std::string report_timeout(const Worker& worker, const EntityShard& shard);
+  // The worker that has the shard, or would get it now.
+  const Worker* likely_home(const EntityShard& shard) {
+    const Worker* const known = assigned(shard);
+    return known != nullptr ? known : choose(shard);
+  }
+  // Whether the type has no worker, and is announced only for the sake of its queued tells.
+  [[nodiscard]] bool awaits_worker(const TypeInfo& type) const {
+    return awaiting_.contains(type.index);
+  }
+  void tick();
 
  private:
+  bool keeps_for_tells(const TypeInfo& type);
   void withdraw_types(Worker& worker, bool finished);
   void configure(const TypeInfo& type);
   void count_workers(std::uint32_t type);
@@ -77,6 +88,7 @@ class WorkerDirectory {
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
   std::map<std::uint64_t, Worker*> assigned_;
   WorkerActivations activations_;
+  std::set<std::uint32_t> awaiting_;  // types; see `awaits_worker`
   bool node_leaves_ = false;
 };
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "runtime/entity/handler_scope.hpp"
+#include "runtime/entity/outputs.hpp"
 #include "runtime/entity/turn.hpp"
 
 namespace shardbus::runtime {
@@ -27,6 +28,9 @@ class DurablePort {
   // ended.
   virtual void save_before(EntityShard& shard, const ActivationName& holder,
                            Changes::Reply late) = 0;
+  // The same for a message from a callback. It does not wait for a handler in progress, because
+  // that may be waiting for the message.
+  virtual void after_save(EntityShard& shard, const ActivationName& sender, Send send) = 0;
 
   virtual Pause check(EntityShard& shard) = 0;
   // The error text for Pause::no_store.
@@ -38,7 +42,8 @@ class DurablePort {
   // Whether what the entity and `letter`, which may be null, need from the store is in memory. If
   // not, the entity is scheduled when it is. Only after `check`.
   virtual bool prepare(Work& work, const Letter* letter) = 0;
-  // These three are for a prepared entity.
+  // These four are for a prepared entity.
+  virtual bool has_open_write(const Work& work) = 0;
   virtual bool is_stored(const Work& work) = 0;
   virtual std::uint32_t stored_version(const Work& work) = 0;
   virtual CallHistory& history(Work& work) = 0;
@@ -48,6 +53,8 @@ class DurablePort {
   virtual void commit(Turn& turn, TurnResult& result) = 0;
   // The active, prepared entity got `$activate`, which stores a new entity as a write does.
   virtual void on_activate_request(Work& work, const Letter& request) = 0;
+  // For a prepared entity; see InterruptedTells.
+  virtual void store_dead_letter(Work& work, store::OutboxMessage notice) = 0;
   // The entity is inactive and has no messages.
   virtual void on_removed(EntityShard& shard, std::string_view id) = 0;
 };

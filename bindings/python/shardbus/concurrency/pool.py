@@ -45,11 +45,16 @@ class Pool:
     - in place of a thread that is stuck in work which the node has given up.
 
     The worker queues at most one item per entity.
+
+    `run_extra` replaces `run` on a thread that exists for one item. `in_the_way` gets each item
+    that is queued while a thread waits unseen: the awaited item may not come before it has left.
     """
 
     def __init__(self, threads: int, name: str,
-                 run: Callable[[Any], None] = lambda item: item()) -> None:
-        self._run = run
+                 run: Callable[[Any], None] = lambda item: item(),
+                 run_extra: Callable[[Any], None] | None = None,
+                 in_the_way: Callable[[Any], None] = lambda item: None) -> None:
+        self._run, self._run_extra, self._in_the_way = run, run_extra or run, in_the_way
         self.size = threads
         self._name = name
         self._lock = threading.RLock()  # guards everything below
@@ -58,13 +63,13 @@ class Pool:
         self._waking = False  # an idle thread was notified and has not run yet
         self._queue: collections.OrderedDict[Item, Hashable] = collections.OrderedDict()
         self._urgent: collections.OrderedDict[Item, None] = collections.OrderedDict()
-        self._by_key: dict[Hashable, Item] = {}
+        self._by_key: dict[Hashable, Item] = {}  # complete only while a thread is blocked
         self._awaited: collections.Counter[Hashable] = collections.Counter()
         self._started = 0  # permanent threads
         self._busy: set[int] = set()
         self._covered: set[int] = set()  # stuck threads, each of which has a substitute
         self._extra = self._rescuers = 0  # temporary threads
-        self._blocked = 0
+        self._blocked = self._unseen = 0
         self._taken = 0
         self._overflow = 0
         self._overflow_until = 0.0
@@ -83,7 +88,6 @@ class Pool:
             if self._stopped:
                 return False
             self._queue[item] = key
-            self._by_key[key] = item
             if urgent:
                 self._urgent[item] = None
             if self._started < self.size and self._spawn(str(self._started), self._work):
@@ -91,10 +95,17 @@ class Pool:
             if self._idle and not self._waking:
                 self._wake_one()
             if self._blocked:
+                self._by_key[key] = item
                 self._add_threads()
+                if self._unseen and self._saturated():
+                    self._in_the_way(item)
             if not self._watching and self._saturated():
                 self._watching = self._spawn("watch", self._watch)
         return True
+
+    @property
+    def has_queue(self) -> bool:
+        return bool(self._queue)
 
     def discard(self, item: Item) -> None:
         """Removes an item from the queue, if it is still there."""
@@ -103,17 +114,27 @@ class Pool:
                 self._take(item)
 
     @contextlib.contextmanager
-    def waiting_for(self, keys: Sequence[Hashable]) -> Iterator[None]:
+    def waiting_for(self, keys: Sequence[Hashable], unseen: bool) -> Iterator[None]:
         """Declares that the calling pool thread is waiting for these entities."""
         with self._lock:
+            # Those that came while no thread was blocked are the newest.
+            for item, key in reversed(self._queue.items()):
+                if self._by_key.get(key) is item:
+                    break
+                self._by_key[key] = item
             self._blocked += 1
             self._awaited.update(keys)
             self._add_threads()
+            self._unseen += unseen
+            if unseen and self._unseen == 1 and self._saturated():
+                for item in self._queue:
+                    self._in_the_way(item)
         try:
             yield
         finally:
             with self._lock:
                 self._blocked -= 1
+                self._unseen -= unseen
                 for key in keys:
                     self._awaited[key] -= 1
                     if not self._awaited[key]:
@@ -163,6 +184,9 @@ class Pool:
 
     def _next_for_thread(self, covers: int | None) -> Item | None:
         while covers is None or covers in self._covered:
+            if self._queue and not (self._urgent or self._by_key):
+                self._taken += 1
+                return self._queue.popitem(False)[0]
             if self._queue:
                 # Urgent items go first three times out of four, so that the rest cannot starve.
                 urgent = self._urgent and self._taken % 4
@@ -179,7 +203,7 @@ class Pool:
         key = self._queue.pop(item)
         if self._urgent:
             self._urgent.pop(item, None)
-        if self._by_key.get(key) is item:
+        if self._by_key and self._by_key.get(key) is item:
             del self._by_key[key]
         self._taken += 1
         return item
@@ -207,9 +231,9 @@ class Pool:
 
     # --- thread bodies ---
 
-    def _perform(self, item: Item) -> None:
+    def _perform(self, run: Callable[[Any], None], item: Item) -> None:
         try:
-            self._run(item)
+            run(item)
         except BaseException:
             LOG.exception("a handler thread failed")
 
@@ -227,11 +251,11 @@ class Pool:
                 if item is None:
                     return
                 self._busy.add(thread)
-            self._perform(item)
+            self._perform(self._run, item)
             del item  # an idle thread must not keep it alive
 
     def _work_extra(self, item: Item) -> None:
-        self._perform(item)
+        self._perform(self._run_extra, item)
         with self._lock:
             self._extra -= 1
             self._add_threads()
@@ -243,7 +267,7 @@ class Pool:
                     self._rescuers -= 1
                     return
                 item = self._take(next(iter(self._urgent)))
-            self._perform(item)
+            self._perform(self._run_extra, item)
 
     def _watch(self) -> None:
         taken, first_urgent = -1, None

@@ -79,7 +79,7 @@ class WorkerProtocol(Handler):
         self.epoch = 0  # changes with the session; output of an older epoch is discarded
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
         self._left: threading.Event | None = None  # exists once the worker is leaving
-        self._node_has_all = False
+        self.leaving = self._node_has_all = False
         self.losses = Losses()  # since it began to leave
         self.test_time: datetime | None = None  # of a node that was started for testing
         self._arrived = 0
@@ -96,6 +96,7 @@ class WorkerProtocol(Handler):
         self.epoch = self.session.outbox.epoch
         self.credit = Credit(self.session, self._backlog)
         self.test_time = None
+        self.turns.has_slots = bool(self.session.welcome and self.session.welcome.slots)
 
     def session_lost(self) -> None:
         self.epoch = self.session.outbox.epoch
@@ -137,7 +138,7 @@ class WorkerProtocol(Handler):
         elif isinstance(value, wire.Part):
             self.turns.parts.add(value)
         elif envelope.kind is wire.Kind.ABORT:
-            self.turns.abort(value)
+            self.turns.abort(*value)
         elif envelope.kind is wire.Kind.CLOCK:
             self._set_clock(*value)
         elif envelope.kind is wire.Kind.PART_ACK:
@@ -162,16 +163,12 @@ class WorkerProtocol(Handler):
             self.session.answers.change(0, -len(envelope))
 
         self.session.answers.change(0, len(envelope))  # the link may lag behind the handlers
-        self.worker.link.call(send)
+        self.worker.link.call_soon(send)
 
     def post_effect(self, envelope: bytes, epoch: int) -> None:
         self.worker.link.call(lambda: self.session.send(envelope) if epoch == self.epoch else None)
 
     # --- from both modes ---
-
-    @property
-    def leaving(self) -> bool:
-        return self._left is not None
 
     def new_activation(self, type_name: str, entity_id: bytes) -> Activation:
         kind = self.classes[type_name]
@@ -201,7 +198,7 @@ class WorkerProtocol(Handler):
         There may be no other host, so the oldest window of messages is still handled here. The
         whole backlog could outlast the node's handoff_timeout, which would lose the state.
         """
-        self._left = left
+        self._left, self.leaving = left, True
         window = self.session.settings.credit[0]
         oldest = sorted(arrival for mode in self._modes for arrival in mode.unfinished())
         room = window - len(oldest)
