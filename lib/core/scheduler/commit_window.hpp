@@ -2,6 +2,7 @@
 // their handlers, where they can still be refused, and not in an ever larger commit.
 #pragma once
 
+#include <array>
 #include <cstdint>
 
 #include "base/time.hpp"
@@ -34,6 +35,7 @@ class CommitWindow {
   std::int64_t taken_ = 0;
   bool busy_ = false, used_ = false;
   Duration last_{};
+  std::array<Duration, 4> row_times_{Duration::max(), Duration::max(), Duration::max()};
   Duration fixed_{};  // what any commit takes, as far as that has shown
   struct Sample {
     std::int64_t rows = 0;

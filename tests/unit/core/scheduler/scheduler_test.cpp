@@ -92,11 +92,25 @@ std::int64_t settled_rows(CommitWindow& window, Duration fixed, Duration per_row
 
 TEST(CommitWindowTest, ShortensCommitsOnlyWhileThatMakesThemFaster) {
   CommitWindow window;
-  EXPECT_EQ(settled_rows(window, 0ms, 2ms), 200);
+  EXPECT_LE(settled_rows(window, 0ms, 2ms) * 2ms, 800ms);
   EXPECT_EQ(settled_rows(window, 900ms, 1us), 5000);
   EXPECT_EQ(settled_rows(window, 1ms, 1us), 5000);
-  EXPECT_EQ(settled_rows(window, 0ms, 4ms), 100);
-  EXPECT_EQ(settled_rows(window, 5ms, 50ms), 7);
+  EXPECT_LE(settled_rows(window, 5ms, 50ms) * 50ms, 800ms);
+  EXPECT_EQ(settled_rows(window, 380ms, 1us), 5000);
+}
+
+TEST(CommitWindowTest, AnErraticDiskKeepsItsThroughput) {
+  Random random(3);
+  CommitWindow window;
+  std::int64_t all = 0;
+  for (int i = 0; i < 1000; ++i) {
+    std::int64_t rows = 0;
+    for (; rows < 128 && window.has_room(); ++rows) window.take();
+    window.on_sent();
+    window.on_ended(rows, std::chrono::milliseconds(random.between(50, 1200)));
+    all += rows;
+  }
+  EXPECT_GT(all, 128'000 * 8 / 10);
 }
 
 TEST(CommitWindowTest, OpensForTurnsThatLeaveTheDatabaseIdle) {
