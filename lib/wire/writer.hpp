@@ -119,6 +119,7 @@ class Writer {
 
  private:
   void append(const char* from, const char* to) {
+    if (to == from + 1) return out_.push_back(*from);
     out_.append(from, static_cast<std::size_t>(to - from));
   }
 

@@ -31,7 +31,8 @@ struct AskOrigin {
   // Each sets all that is read of it but `admin`: an earlier ask has left the rest.
   void become(const ClientAsk& ask) {
     session = ask.session;
-    opaque = ask.correlation;
+    opaque.clear();  // assigning costs more, since it allows for an overlap
+    opaque.append(ask.correlation);
     call = nullptr;
     watches = false;
   }

@@ -70,7 +70,9 @@ class TurnProtocol {
   WorkerDirectory& workers_;
   WorkerParts parts_;
   WorkerActivations& activations_ = workers_.activations();
-  std::unordered_map<std::uint64_t, Sent> sent_;           // by turn
+  std::unordered_map<std::uint64_t, Sent, std::hash<std::uint64_t>, std::equal_to<>,
+                     CachedAllocator<std::pair<const std::uint64_t, Sent>>>
+      sent_;                                               // by turn
   std::unordered_map<std::uint64_t, std::size_t> fenced_;  // abandoned turns, by activation
   std::set<std::uint64_t> discarded_;                      // the latest durable activations
   std::map<std::uint64_t, std::uint64_t> first_invokes_;   // by session, as of `surveyed_`

@@ -86,7 +86,7 @@ class WorkerDirectory {
   EntityRuntime& entities_;
   std::map<std::uint64_t, Worker> workers_;
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
-  std::map<std::uint64_t, Worker*> assigned_;
+  std::unordered_map<std::uint64_t, Worker*> assigned_;
   WorkerActivations activations_;
   std::set<std::uint32_t> awaiting_;  // types; see `awaits_worker`
   bool node_leaves_ = false;

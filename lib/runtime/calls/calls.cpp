@@ -74,7 +74,7 @@ CallPtr Calls::begin(const Request& request) {
   }
   call->stage = request.durable ? Call::Stage::uncommitted : Call::Stage::direct;
   call->shard = request.shard;
-  call->entity = request.message.id;
+  call->entity.append(request.message.id);
   call->caller = request.caller;
   call->is_tell = !request.caller.address.valid();
   call->from_outbox = request.from_outbox;

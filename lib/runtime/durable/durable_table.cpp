@@ -7,9 +7,9 @@ Work* Record::work() const {
   return cell == nullptr ? nullptr : cell->work;
 }
 
-Record& DurableTable::record(DurableShard& shard, std::string_view id) {
+Record& DurableTable::find_record(DurableShard& shard, std::string_view id) {
   if (const auto found = shard.records.find(id); found != shard.records.end())
-    return *found->second;
+    return *(shard.last_found = found->second.get());
   const auto record = std::make_shared<Record>(shard, id);
   return *shard.records.emplace(record->id, record).first->second;
 }
@@ -51,6 +51,7 @@ void DurableTable::evict() {
     Recovery& stored = record->stored;
     if (record->uncommitted == 0 &&
         (mail == nullptr || (mail->lanes.empty() && mail->due_ms == Mail::kNotDue))) {
+      record->shard.last_found = nullptr;
       record->shard.records.erase(record->id);
     } else if (!stored.events.empty() ||
                (stored.state.data && stored.state.data->size() > kSmallState)) {
@@ -112,7 +113,9 @@ store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
     record.shard.entities.output.queue.on_write(open.barrier);
     constexpr std::size_t kUsualWrites = 3;
     open.writes.reserve(kUsualWrites);
-    open.writes.push_back({record.id, record.stored.revision, record.stored.revision});
+    store::EntityWrite& added = open.writes.emplace_back();
+    added.id = record.id;
+    added.expected_revision = added.revision = record.stored.revision;
     open.records.push_back(record.weak_from_this());
     bytes += sizeof(store::EntityWrite) + record.id.size();
   }

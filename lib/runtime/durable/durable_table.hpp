@@ -155,6 +155,7 @@ struct DurableShard {
   store::Owner holder;         // who had the lease at the last attempt
   std::string refusal;         // of that attempt
   Records records;
+  Record* last_found = nullptr;  // each turn needs its record several times
   // By entity, until its next turn. One for each open ask at most.
   std::map<std::string, std::vector<Changes::Reply>> late_replies;
   std::map<std::string, std::vector<Send>, std::less<>> late_sends;  // likewise until then
@@ -179,7 +180,10 @@ class DurableTable {
   [[nodiscard]] std::deque<DurableShard>& shards() { return shards_; }
 
   // A new one is not loaded.
-  static Record& record(DurableShard& shard, std::string_view id);
+  static Record& record(DurableShard& shard, std::string_view id) {
+    const bool again = shard.last_found != nullptr && same_text(shard.last_found->id, id);
+    return again ? *shard.last_found : find_record(shard, id);
+  }
   StoredHistory& history(Record& record, const std::vector<std::string>& loaded = {});
   Mail& mail(Record& record);
   // Has `evict` look at the record.
@@ -232,6 +236,8 @@ class DurableTable {
   [[nodiscard]] bool all_full() const;
 
  private:
+  static Record& find_record(DurableShard& shard, std::string_view id);
+
   struct NextCommit {
     Usage uncommitted;
     std::array<std::vector<DurableShard*>, 2> batched;  // by lane

@@ -60,6 +60,7 @@ void Leases::on_released(DurableShard& shard) {
     entities_.moves.interrupt(shard.entities, "the shard's lease ended");
   for (const auto& [id, late] : std::exchange(shard.late_replies, {}))
     entities_.outputs.fail_unsaved(late);
+  shard.last_found = nullptr;
   shard.records = DurableShard::Records(0, shard.records.hash_function());
   if (shard.wanted) next_acquire_ = context_.now;
   if (shard.entities.backend != nullptr) entities_.reschedule(shard.entities);

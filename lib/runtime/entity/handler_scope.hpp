@@ -35,6 +35,9 @@ struct ActivationName {
 
 // The stored side of one turn of a durable entity.
 struct DurableTurn {
+  static void* operator new(std::size_t bytes) { return detail::take_block(bytes); }
+  static void operator delete(void* block) { detail::give_block(block, sizeof(DurableTurn)); }
+
   Recovery before;
   std::vector<Effect> timers;  // applied unless it is rolled back
   bool asked = false;          // another entity, which no rollback takes back

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/short_text.hpp"
 #include "core/scheduler/reply_budget.hpp"
 #include "core/scheduler/slots.hpp"
 
@@ -33,7 +34,7 @@ class MethodTable {
     if (methods_.size() < kMethodsMax) methods_.try_emplace(name);
   }
   MethodLoad& of(std::string_view name) {
-    if (last_ == nullptr || last_->first != name) last_ = &find(name);
+    if (last_ == nullptr || !same_text(last_->first, name)) last_ = &find(name);
     return last_->second;
   }
   [[nodiscard]] const Methods& all() const { return methods_; }
