@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 import shardbus
 from desks import PATIENCE, THREADS, Desks
-from waiting import wait_until
 
 SOURCES = ("tells", "reminders", "outbox")
 EACH, HANDLER_SECONDS = 100, 0.05  # messages per entity, and the time of one
@@ -18,6 +17,7 @@ class Waits(NamedTuple):
     failed: int
     progress: float  # of the backlog meanwhile, as a share of what the threads can do
     drain_seconds: float
+    left: int  # messages, if the time to drain ran out
 
 
 def fill(desks: Desks, source: str, entities: int) -> None:
@@ -60,8 +60,11 @@ def measure(source: str, url: str, options: argparse.Namespace) -> Waits:
         rate = (desks.pace(HANDLER_SECONDS) - before) / (time.monotonic() - start)
         options.together.wait(PATIENCE)
         start = time.monotonic()
-        wait_until(lambda: desks.pace(0) >= entities * EACH, f"the {source} drain", 3 * PATIENCE)
+        while (left := entities * EACH - desks.pace(0)) > 0:
+            if time.monotonic() > start + options.drain:
+                break
+            time.sleep(0.2)
         drained = time.monotonic() - start
-        if (total := desks.total(entities)) != entities * EACH:
+        if left <= 0 and (total := desks.total(entities)) != entities * EACH:
             raise SystemExit(f"{source}: the total is {total} after {entities * EACH} messages")
-    return Waits(waits, failed, rate * HANDLER_SECONDS / THREADS, drained)
+    return Waits(waits, failed, rate * HANDLER_SECONDS / THREADS, drained, max(left, 0))

@@ -60,9 +60,10 @@ def print_curves(curves: dict[str, open_loop.Curve], options: argparse.Namespace
 
 def print_waits(measured: dict[str, backlog.Waits]) -> None:
     print_table(["Backlog", "Asks", "Failed", "Median wait, handler times", "Longest wait",
-                 "Backlog's share of capacity", "Drained in, s"],
+                 "Backlog's share of capacity", "Drained in, s", "Left"],
                 [[name, len(one.waits), one.failed, f"{statistics.median(one.waits):.1f}",
-                  f"{max(one.waits):.1f}", f"{one.progress:.2f}", f"{one.drain_seconds:.0f}"]
+                  f"{max(one.waits):.1f}", f"{one.progress:.2f}", f"{one.drain_seconds:.0f}",
+                  one.left]
                  for name, one in measured.items()])
 
 
@@ -77,10 +78,12 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--warm-up", type=float, default=10, help="seconds per load (default: 10)")
     parser.add_argument("--seconds", type=float, default=15, help="per row (default: 15)")
     parser.add_argument("--backlog", type=int, default=100_000, help="messages (default: 100000)")
+    parser.add_argument("--drain", type=float, default=180,
+                        help="most seconds for a backlog to drain (default: 180)")
     parser.add_argument("--plot", type=pathlib.Path, help="SVG file to write")
     options = parser.parse_args()
     if (least := min(*options.loads, options.deadline, options.warm_up, options.seconds,
-                     options.backlog)) <= 0:
+                     options.backlog, options.drain)) <= 0:
         parser.error(f"an option is {least}; use a number above zero")
     if not (BIN / "shardbusd").exists():
         parser.error(f"{BIN} has no shardbusd; build it, or set SHARDBUS_BIN_DIR")
@@ -101,7 +104,8 @@ def main() -> int:
             options.together = manager.Barrier(len(names))
             waits = side_by_side(backlog.measure, names, options)
         print_waits(waits)
-    return 0 if {*curves, *waits} == set(options.only) else 1
+    drained = [name for name, one in waits.items() if not one.left]
+    return 0 if {*curves, *drained} == set(options.only) else 1
 
 
 if __name__ == "__main__":
