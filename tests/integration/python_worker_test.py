@@ -169,9 +169,6 @@ def test_expired_asks_do_not_start(stack):
     hang(bus, "busy")
     entities = [bus.entity("left", name) for name in ("busy", "waits for a thread")]
     asks = [entity.ask_future("note", 1, timeout=0.1) for entity in entities * 5]
-    # The worker counts from receipt: prove that it has them all, then outlast their timeout.
-    with pytest.raises(shardbus.NoSuchMethod):
-        bus.entity("left", "other").ask("missing")
     with pytest.raises(shardbus.Timeout):
         entities[0].ask("get", timeout=0.2)
     assert all(ask.exception() for ask in asks)

@@ -146,6 +146,11 @@ void TurnProtocol::abort(const Turn& turn, bool recall) {
   std::string envelope;
   wire::encode(envelope, wire::Abort{turn.number, recall});
   sessions_.send_raw(session->number, envelope);
+  if (recall || !turn.follows) return;
+  // Its report comes only after the turns before it, and nobody can want its reply any more.
+  const CallPtr& call = turn.letters.front()->call;
+  if (call != nullptr && call->operation.empty())
+    entities_.calls.set_reply(*call, {Errc::no_reply});
 }
 
 bool TurnProtocol::follows_invoke(const Turn& turn) {

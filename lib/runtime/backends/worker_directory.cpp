@@ -1,4 +1,5 @@
 #include "runtime/backends/worker_directory.hpp"
+#include "runtime/entity/slow_drain.hpp"
 #include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
@@ -166,8 +167,16 @@ void WorkerDirectory::begin_leave() {
 }
 
 void WorkerDirectory::retire(Worker& worker) {
-  if (!std::exchange(worker.leaving, true)) worker.retired = context_.now;
+  const bool begins = !std::exchange(worker.leaving, true);
+  if (begins) worker.retired = context_.now;
   withdraw_types(worker, worker.activations == 0);
+  // A worker without slots has been sent those messages already.
+  const bool owes = begins && !node_leaves_ && worker.pools.front()->slots.bounded();
+  for (const auto& [key, shard] : worker.shards) {
+    const TypeInfo& type = *shard->kind.info;
+    if (owes && hosts_[type.index].empty() && !catalog_.hosted_elsewhere(type.name))
+      admit_owed(entities_.table, *shard);
+  }
   evacuate(worker);
 }
 

@@ -87,7 +87,8 @@ bool Dispatcher::admit_follower(Work& work, Letter& letter, Host& host) {
   if (work.turns.back()->claim.recalled || work.turns.size() >= work.hints.run_limit) return false;
   const Duration horizon = host.slots.horizon();
   const Duration takes = method.elapsed.cost(context_.now, horizon);
-  if (context_.now - work.turns.front()->since > kOverdueHorizons * horizon) return false;
+  const Turn& first = *work.turns.front();
+  if (first.claim.released || context_.now - first.since > kOverdueHorizons * horizon) return false;
   return work.hints.planned + takes <= horizon && host.slots.has_room_ahead() &&
          (granted_ == &work || !has_rival(host, work.shard->kind));
 }

@@ -86,7 +86,8 @@ bool DrainDeadlines::is_patient_stop(const EntityShard& shard) const {
 // operator's move does end a handler of this process, since nothing else but a restart could.
 bool DrainDeadlines::spares_handlers(EntityShard& shard) const {
   const Turn* const turn = oldest_handler(shard);
-  if (turn == nullptr) return false;
+  if (turn == nullptr)  // without any turn, its entities are waiting for that host's slots
+    return shard.turns == 0 && forced_from_ == kNever && shard.backend->host_leaves(shard);
   if (forced_from_ != kNever) return patient_until_ != kNever && context_.now < patient_until_;
   if (shard.backend->host_leaves(shard)) return true;
   if (shard.mode != EntityShard::Mode::moving || !shard.backend->keeps_objects(shard) ||

@@ -4,6 +4,28 @@
 
 namespace shardbus::runtime {
 
+void admit_owed(EntityTable& table, EntityShard& shard) {
+  constexpr std::size_t kPerEntity = 256;  // so that the host can still end before its deadline
+  for (const Cell::Owner& cell : shard.cells) {
+    Work* const work = cell->work;
+    if (work == nullptr) continue;
+    std::size_t left = kPerEntity;
+    const auto admit = [&](Letters& letters) {
+      for (Letter& letter : letters) {
+        if (left == 0 || (shard.kind.durable != nullptr && letter.sequence > work->hints.last_ask))
+          return;
+        --left;
+        if (letter.progress.tick != 0 || std::exchange(letter.progress.admitted, true)) continue;
+        letter.progress.owed = true;
+        EntityTable::note(*work, letter);
+      }
+    };
+    for (const std::shared_ptr<Turn>& turn : work->turns) admit(turn->letters);  // may come back
+    admit(work->mailbox);
+    table.schedule(*work);
+  }
+}
+
 bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago) {
   constexpr std::size_t kPerEntity = 64;  // so that the drain ends soon after the long handler
   const auto admit = [&table](Work& work, Letter& letter) {
@@ -24,7 +46,8 @@ bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago) {
     const Turn& turn = *work->turns.front();
     if (turn.kind != Turn::Kind::invoke || turn.since > long_ago) continue;
     long_methods.insert(turn.method());
-    if (turn.letters.front()->progress.admitted) continue;
+    const Letter::Progress& own = turn.letters.front()->progress;
+    if (own.admitted && !own.owed) continue;
     held_up = true;
     for (Letter& letter : work->mailbox) {  // the handler may be waiting for one of these
       if (letter.traits.access == MethodAccess::reentrant &&

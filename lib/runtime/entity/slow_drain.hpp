@@ -10,4 +10,8 @@ namespace shardbus::runtime {
 // that follow them. Each entity is saved again as soon as it is idle.
 bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago);
 
+// For a shard whose last host is leaving: lets the messages run that have been waiting for it, and
+// would otherwise be lost. The background work of a durable type waits for the next host instead.
+void admit_owed(EntityTable& table, EntityShard& shard);
+
 }  // namespace shardbus::runtime

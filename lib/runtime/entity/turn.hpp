@@ -60,6 +60,7 @@ struct Letter {
     Time give_up{};                    // set while its shard is paused
     MethodLoad* method = nullptr;      // once it has been looked up
     bool admitted = false;             // runs although its shard is draining
+    bool owed = false;                 // admitted by `admit_owed`, so no handler is waiting for it
     bool cancelled = false;            // after its turn was opened
   };
 

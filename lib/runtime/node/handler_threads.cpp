@@ -126,7 +126,7 @@ void HandlerThreads::serve(bool spare) {
     } else {
       if (spare) wake();
       sleeping_ += spare ? 0 : 1;
-      signal.wait(lock);
+      signal.wait(lock);  // NOLINT(bugprone-spuriously-wake-up-functions): the loop looks again
       sleeping_ -= spare ? 0 : 1;
     }
   }

@@ -44,6 +44,8 @@ class SchedulingTest : public PlaneTest {
       }
       if (wire::Activate one; is(wire::Kind::activate, one))
         activated.entries.push_back({one.head.turn});
+      if (wire::Deactivate one; is(wire::Kind::deactivate, one))
+        activated.entries.push_back({one.head.turn});
       if (wire::Abort one; is(wire::Kind::abort, one) && one.recall) recalled_.push_back(one.turn);
     }
     if (!activated.entries.empty()) send(activated);
@@ -212,6 +214,19 @@ TEST_F(SchedulingTest, LongPollsWithLargeRepliesAllStart) {
   for (int i = 0; i < 200; ++i) from_client(wire::Kind::ask, std::to_string(i), "poll");
   for (int i = 0; i < 4; ++i) wait(250ms);
   EXPECT_EQ(sent_.size(), 200U);
+}
+
+TEST_F(SchedulingTest, TheLastWorkerFinishesWhatWaitedForItsSlots) {
+  attach(1);
+  for (int i = 0; i < 20; ++i) tell(std::to_string(i % 10), "owed");
+  std::string leave;
+  wire::encode_offer(leave, {});
+  pass(node_, [&] { node_.plane->front().on_frame(kWorker, false, leave); });
+  for (int i = 0; i < 20; ++i) {
+    wait(1s);
+    ASSERT_EQ(in_worker(), Names{"owed"}) << i;
+    finish(1s);
+  }
 }
 
 TEST_F(SchedulingTest, CallsFromHandlersDoNotShutOthersOut) {
