@@ -79,7 +79,9 @@ TEST(DurableSeeds, HoldForWatchers) {
 }
 
 TEST(DurableSeeds, CatchARemovedHistoryCheck) {
-  EXPECT_THAT(run_seeds(durable_seeds(200, "history-unchecked"), {}).broken,
+  RunOptions options = durable_seeds(200, "history-unchecked");
+  options.first = 2;  // the first one is caught by another check, for a missing credit
+  EXPECT_THAT(run_seeds(options, {}).broken,
               testing::ContainsRegex("lost in a failover|stale epoch"));
 }
 

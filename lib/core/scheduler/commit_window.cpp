@@ -8,7 +8,7 @@ namespace shardbus::core {
 void CommitWindow::on_ended(std::int64_t rows, Duration took) {
   busy_ = false;
   if (rows == 0) return;
-  last_ = took;
+  before_last_ = std::exchange(last_, took);
   std::shift_right(row_times_.begin(), row_times_.end(), 1);
   row_times_[0] = std::max(took / rows, Duration(1));
   const bool no_faster = rows <= std::max(first_slow_.rows * 2 / 3, kLeastRows) &&

@@ -26,7 +26,7 @@ class CommitWindow {
   // Call it regularly: the turns that were let in may be slow, or write nothing.
   void review();
   // For a write that is ready now: the commit in flight, and its own.
-  [[nodiscard]] Duration latency() const { return 2 * last_; }
+  [[nodiscard]] Duration latency() const { return last_ + before_last_; }
 
  private:
   static constexpr std::int64_t kUnlimited = 1 << 16, kLeastRows = 2;
@@ -34,7 +34,7 @@ class CommitWindow {
   std::int64_t rows_ = kUnlimited;
   std::int64_t taken_ = 0;
   bool busy_ = false, used_ = false;
-  Duration last_{};
+  Duration last_{}, before_last_{};
   std::array<Duration, 4> row_times_{Duration::max(), Duration::max(), Duration::max()};
   Duration fixed_{};  // what any commit takes, as far as that has shown
   struct Sample {

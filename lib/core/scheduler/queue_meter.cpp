@@ -5,21 +5,29 @@
 
 namespace shardbus::core {
 
+void QueueMeter::Period::note_gap(Duration gap) {
+  second_gap = std::clamp(gap, second_gap, longest_gap);
+  longest_gap = std::max(longest_gap, gap);
+}
+
 void QueueMeter::on_served(Time now) {
   const Time before = std::exchange(last_, now);
   if (before == kNever) return;
   const Duration gap = std::max(now - before, Duration{});
-  current_ = {current_.time + gap, std::max(current_.longest_gap, gap), current_.gaps + 1};
-  if (current_.gaps >= 32 && current_.time >= std::chrono::seconds(1))
+  current_.time += gap;
+  current_.note_gap(gap);
+  if (++current_.gaps >= 32 && current_.time >= std::chrono::seconds(2))
     earlier_ = std::exchange(current_, {});
 }
 
-// The longest gap is left out, because one outage says nothing about the pace after it.
+// The longest gap counts as the second longest, because one outage says nothing about the pace.
 Duration QueueMeter::pace() const {
-  const std::int64_t gaps = earlier_.gaps + current_.gaps - 1;
-  if (gaps < 1) return {};
-  const Duration longest = std::max(earlier_.longest_gap, current_.longest_gap);
-  return (earlier_.time + current_.time - longest) / gaps;
+  const std::int64_t gaps = earlier_.gaps + current_.gaps;
+  if (gaps < 2) return {};
+  Period both = earlier_;
+  both.note_gap(current_.longest_gap);
+  both.note_gap(current_.second_gap);
+  return (earlier_.time + current_.time - both.longest_gap + both.second_gap) / gaps;
 }
 
 std::optional<Duration> QueueMeter::refusal(Time now, Ask ask) {

@@ -30,7 +30,9 @@ class QueueMeter {
 
  private:
   struct Period {
-    Duration time{}, longest_gap{};
+    void note_gap(Duration gap);
+
+    Duration time{}, longest_gap{}, second_gap{};
     std::int64_t gaps = 0;
   };
 

@@ -79,6 +79,12 @@ TEST(QueueMeterTest, OneOutageDoesNotSetThePace) {
   EXPECT_EQ(meter.pace(), 1ms);
 }
 
+TEST(QueueMeterTest, ItemsThatLeaveInGroupsHaveTheirMeanPace) {
+  QueueMeter meter({});
+  for (int i = 0; i <= 160; ++i) meter.on_served(Time{i / 16 * 800ms});
+  EXPECT_EQ(meter.pace(), 50ms);
+}
+
 // The rows of the last of 20 commits, when 5,000 are always ready.
 std::int64_t settled_rows(CommitWindow& window, Duration fixed, Duration per_row) {
   std::int64_t rows = 0;
