@@ -78,6 +78,9 @@ class Workload {
   [[nodiscard]] bool overloads() const { return config_.overloads; }
   // For one second in four, handlers are slow and calls come in bursts.
   [[nodiscard]] bool is_rush_hour() const {
+    // A handler that awaits an overloaded entity can outlast a move, which then abandons it. Seeds
+    // that must lose nothing have no such handlers.
+    if ((config_.patient || config_.increments) && features().waits) return false;
     return overloads() && clock_.now().time_since_epoch() / std::chrono::seconds(1) % 4 == 2;
   }
 
