@@ -92,6 +92,7 @@ full    zsh                 program:zsh
 full    fish                program:fish
 full    valgrind            program:valgrind
 full    pgbouncer           program:pgbouncer
+full    libcpp-httplib-dev  header:httplib.h
 full    doxygen             program:doxygen
 full    curl                program:curl
 full    debootstrap         program:debootstrap
