@@ -447,10 +447,12 @@ void read_repeats(Cursor& in, std::vector<Repeat>& out) {
 }
 
 void write(Writer& out, const Digest& m) {
-  const bool repeats = m.busy || !m.repeats.empty();
+  const bool stops = m.stop != StopStage::none;
+  const bool busy = stops || m.busy;
+  const bool repeats = busy || !m.repeats.empty();
   const bool traits = repeats || m.traits != NodeTraits{};
-  out.envelope(Kind::digest,
-               kDigestItems + (traits ? 1 : 0) + (repeats ? 1 : 0) + (m.busy ? 1 : 0));
+  out.envelope(Kind::digest, kDigestItems + (traits ? 1 : 0) + (repeats ? 1 : 0) + (busy ? 1 : 0) +
+                                 (stops ? 1 : 0));
   out.str(m.cluster);
   out.uint(m.cluster_id);
   write_node(out, m.from);
@@ -467,7 +469,8 @@ void write(Writer& out, const Digest& m) {
   out.boolean(m.leaving);
   if (traits) write_traits(out, m.traits);
   if (repeats) write_repeats(out, m.repeats);
-  if (m.busy) write_busy(out, *m.busy);
+  if (busy) write_busy(out, m.busy.value_or(BusyReport{}));
+  if (stops) out.uint(static_cast<std::uint64_t>(m.stop));
 }
 
 Errc read(const Envelope& in, Digest& out) {
@@ -489,6 +492,10 @@ Errc read(const Envelope& in, Digest& out) {
   if (in.body_items > kDigestItems) read_traits(from, out.traits);
   if (in.body_items > kDigestItems + 1) read_repeats(from, out.repeats);
   if (in.body_items > kDigestItems + 2) read_busy(from, out.busy.emplace());
+  if (in.body_items > kDigestItems + 3) {
+    out.stop = static_cast<StopStage>(std::min(from.uint(), std::uint64_t{2}));
+    if (out.busy == BusyReport{}) out.busy.reset();  // it only filled the position
+  }
   return from.error();
 }
 

@@ -36,6 +36,10 @@ enum class Kind : std::uint8_t {
   here = 20,
   pressure = 21,
   withdraw = 22,
+  drain = 23,
+  fin = 24,
+  fin_ack = 25,
+  done = 26,
   // routing
   moved = 30,
   table = 31,
@@ -179,10 +183,13 @@ struct Hello {
   bool patches = false;
   bool workers = false;  // the feature, WORKERS.md
   WorkerProcess process{};
-  bool views = false;  // the feature, VIEWS.md
-  bool maps = false;   // the feature, ROUTING.md
-  bool clock = false;  // the feature, TESTING.md
-  bool slots = false;  // the feature, SLOTS.md
+  bool views = false;           // the feature, VIEWS.md
+  bool maps = false;            // the feature, ROUTING.md
+  bool clock = false;           // the feature, TESTING.md
+  bool slots = false;           // the feature, SLOTS.md
+  bool close = false;           // the feature, CLOSE.md
+  bool enqueue = false;         // the feature, ENQUEUE.md
+  std::uint32_t addresses = 0;  // client: how many nodes it can reach; 0: it does not say
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -214,6 +221,8 @@ struct Welcome {
   bool maps = false;
   bool clock = false;
   bool slots = false;
+  bool close = false;
+  bool enqueue = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

@@ -29,6 +29,10 @@ constexpr bool is_known(std::uint64_t kind) {
     case Kind::reject:
     case Kind::no_session:
     case Kind::goodbye:
+    case Kind::drain:
+    case Kind::fin:
+    case Kind::fin_ack:
+    case Kind::done:
     case Kind::ping:
     case Kind::pong:
     case Kind::credit:

@@ -20,41 +20,33 @@ void read_role(Cursor& in, Role& out) {
 
 // Of a Hello or a Welcome.
 template <class Handshake>
+constexpr std::pair<std::string_view, bool Handshake::*> kSessionFeatures[] = {
+    {"lifecycle", &Handshake::lifecycle}, {"durable", &Handshake::durable},
+    {"transfer", &Handshake::transfer},   {"pressure", &Handshake::pressure},
+    {"calls", &Handshake::calls},         {"patches", &Handshake::patches},
+    {"workers", &Handshake::workers},     {"views", &Handshake::views},
+    {"maps", &Handshake::maps},           {"clock", &Handshake::clock},
+    {"slots", &Handshake::slots},         {"close", &Handshake::close},
+    {"enqueue", &Handshake::enqueue}};
+
+template <class Handshake>
 void write_features(Writer& out, const Handshake& from) {
   out.str("features");
-  out.array(1U + (from.durable ? 1U : 0U) + (from.transfer ? 1U : 0U) + (from.pressure ? 1U : 0U) +
-            (from.calls ? 1U : 0U) + (from.patches ? 1U : 0U) + (from.workers ? 1U : 0U) +
-            (from.views ? 1U : 0U) + (from.maps ? 1U : 0U) + (from.clock ? 1U : 0U) +
-            (from.slots ? 1U : 0U));
-  out.str("lifecycle");
-  if (from.durable) out.str("durable");
-  if (from.transfer) out.str("transfer");
-  if (from.pressure) out.str("pressure");
-  if (from.calls) out.str("calls");
-  if (from.patches) out.str("patches");
-  if (from.workers) out.str("workers");
-  if (from.views) out.str("views");
-  if (from.maps) out.str("maps");
-  if (from.clock) out.str("clock");
-  if (from.slots) out.str("slots");
+  out.array(static_cast<std::size_t>(std::ranges::count_if(
+      kSessionFeatures<Handshake>, [&from](const auto& one) { return from.*one.second; })));
+  for (const auto& [name, flag] : kSessionFeatures<Handshake>) {
+    if (from.*flag) out.str(name);
+  }
 }
 
 template <class Handshake>
 void read_features(Cursor& in, Handshake& out) {
   for (std::uint32_t left = in.array(); left > 0 && in.ok(); --left) {
     const std::string_view feature = in.bytes(kTextBytesMax);
-    out.lifecycle = out.lifecycle || feature == "lifecycle";
-    out.durable = out.durable || feature == "durable";
-    out.transfer = out.transfer || feature == "transfer";
-    out.pressure = out.pressure || feature == "pressure";
-    out.calls = out.calls || feature == "calls";
-    out.patches = out.patches || feature == "patches";
-    out.workers = out.workers || feature == "workers";
-    out.views = out.views || feature == "views";
-    out.maps = out.maps || feature == "maps";
-    out.clock = out.clock || feature == "clock";
-    out.slots = out.slots || feature == "slots";
+    for (const auto& [name, flag] : kSessionFeatures<Handshake>) out.*flag |= feature == name;
   }
+  out.close = out.close && out.lifecycle;
+  out.enqueue = out.enqueue && out.lifecycle;
   out.durable = out.durable && out.lifecycle;
   out.transfer = out.transfer && out.lifecycle;
   out.pressure = out.pressure && out.lifecycle;
@@ -121,6 +113,8 @@ bool read_hello_wish(Cursor& in, std::string_view key, Hello& out) {
     read_behaviours(in, out.behaviours);
   } else if (key == "process") {
     read_process(in, out.process);
+  } else if (key == "addresses") {
+    out.addresses = in.narrow<std::uint32_t>();
   } else if (key == "table") {
     out.wants_table = in.boolean();
   } else if (key == "credit") {
@@ -214,7 +208,8 @@ void encode(std::string& out, const Hello& hello) {
   const bool described = hello.process != WorkerProcess{};
   to.envelope(Kind::hello, 1);
   to.map((hello.to == kNoNode ? 9U : 10U) + (hello.lifecycle ? 1U : 0U) +
-         (hello.behaviours.empty() ? 0U : 1U) + (described ? 1U : 0U));
+         (hello.behaviours.empty() ? 0U : 1U) + (described ? 1U : 0U) +
+         (hello.addresses > 0 ? 1U : 0U));
   to.str("version");
   to.array(2);
   to.uint(hello.major);
@@ -236,6 +231,10 @@ void encode(std::string& out, const Hello& hello) {
   to.str("credit");
   write_credit(to, hello.credit);
   if (hello.lifecycle) write_features(to, hello);
+  if (hello.addresses > 0) {
+    to.str("addresses");
+    to.uint(hello.addresses);
+  }
   if (described) {
     to.str("process");
     write_process(to, hello.process);

@@ -124,6 +124,14 @@ std::string envelope_text(const wire::Envelope& envelope) {
       return link_text(envelope);
     case wire::Kind::withdraw:
       return "withdraw";
+    case wire::Kind::drain:
+      return "drain";
+    case wire::Kind::fin:
+      return "fin";
+    case wire::Kind::fin_ack:
+      return "fin_ack";
+    case wire::Kind::done:
+      return "done";
     case wire::Kind::abort:
       return "abort";
     case wire::Kind::ping:

@@ -103,6 +103,10 @@ Errc recode_body(const Envelope& in, std::string& out) {
     case Kind::no_session:
       return through_no_session(in, out);
     case Kind::goodbye:
+    case Kind::drain:
+    case Kind::fin:
+    case Kind::fin_ack:
+    case Kind::done:
     case Kind::ping:
     case Kind::pong:
     case Kind::who:

@@ -150,6 +150,13 @@ struct TableVersion {
   friend constexpr auto operator<=>(const TableVersion&, const TableVersion&) = default;
 };
 
+// What a leaving node still needs from the cluster. The numbers are wire format.
+enum class StopStage : std::uint8_t {
+  none = 0,
+  closing = 1,  // its membership, because calls still pass through it
+  working = 2,  // also the shards that no other node can take
+};
+
 // All that a node claims, published every 200 ms and at once on a change (PROTOCOL.md "Digest").
 struct Digest {
   std::string cluster;           // name from the configuration
@@ -169,6 +176,7 @@ struct Digest {
   NodeTraits traits = {};
   std::vector<Repeat> repeats = {};     // of the newest digests of members that host strict types
   std::optional<BusyReport> busy = {};  // only over the link to the coordinator
+  StopStage stop = StopStage::none;
   friend bool operator==(const Digest&, const Digest&) = default;
 };
 

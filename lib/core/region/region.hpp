@@ -121,6 +121,10 @@ class Region {
   [[nodiscard]] bool passes_to(NodeKey node) const {
     return passes() && (other_ == node || (past_ && past_->owner == node));
   }
+  // Whether messages that this region sent through that node may still be on their way.
+  [[nodiscard]] bool fences_through(NodeKey node) const {
+    return own_fence_ != 0 && own_fence_via_ == node;
+  }
   // What comes here goes on to `other()`: to the next owner after our ACK, or back to the old one
   // that still has everything after our part of a move was frozen.
   [[nodiscard]] bool passes() const {
