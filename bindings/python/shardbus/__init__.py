@@ -14,8 +14,8 @@ except ModuleNotFoundError as missing:
         name=missing.name) from None
 
 from .hotkeys.cached_entity import CachedEntity
-from .client.client import (AsyncClient, AsyncEntity, AsyncTypedEntity, Client, Entity, TypedEntity,
-                            connect, connect_async)
+from .client.client import AsyncClient, Client, connect, connect_async
+from .client.entity import AsyncEntity, AsyncTypedEntity, Entity, TypedEntity
 from .client.control import AsyncControl, Control
 from .control_types import (ActiveEntity, ActiveEntityPage, ClusterEvent, ClusterEvents,
                             EntityTypeStats, NodeStats, ShardAllocation, ShardHandoff)

@@ -9,8 +9,9 @@ import os
 import sys
 from concurrent.futures import Future
 
-from . import checks, clock, durations, payload_json
-from .client.client import Client, connect, make_call
+from . import checks, clock, durations, payload_json, wire
+from .client.client import Client, connect
+from .client.entity import make_call
 from .dev import options as dev_options
 from .session.credentials import credentials
 from .error_table import InvalidArgument
@@ -46,7 +47,8 @@ def arguments() -> argparse.ArgumentParser:
                              "SHARDBUS_SERVER_KEY)")
     commands = parser.add_subparsers(dest="command", required=True)
     for name, about in (("ask", "call a method and print its reply as JSON"),
-                        ("tell", "send a message without an answer")):
+                        ("tell", "send a message without an answer"),
+                        ("enqueue", "store a message, and wait until it is committed")):
         command = commands.add_parser(name, help=about)
         command.add_argument("type")
         command.add_argument("id")
@@ -91,7 +93,10 @@ def read_payload(text: str) -> bytes:
 def send(bus: Client, options: argparse.Namespace, payload: bytes) -> None:
     """Payload and reply stay packed, because Python values cannot hold all that msgpack can."""
     entity = bus.entity(options.type, options.id.encode("utf-8", "surrogateescape"))
-    call = make_call(entity.type, entity.id, options.method, payload, None, pack=bytes)
+    type_name = entity.type
+    if options.command == "enqueue":
+        type_name, payload = wire.ENQUEUE_TYPE, wire.pack((type_name, payload))
+    call = make_call(type_name, entity.id, options.method, payload, None, pack=bytes)
     timeout = checks.seconds(options.timeout)
     if options.command == "tell":
         bus.submit(call)
@@ -103,7 +108,8 @@ def send(bus: Client, options: argparse.Namespace, payload: bytes) -> None:
     reply, error = outcome.result()
     if error is not None:
         raise error
-    print(printable_json(payload_json.to_json(reply, options.iso_times)))
+    if options.command == "ask":
+        print(printable_json(payload_json.to_json(reply, options.iso_times)))
 
 
 def run(options: argparse.Namespace) -> None:

@@ -21,6 +21,7 @@ class ShardbusError(Exception):
     retry = "no"
     may_have_happened = True
     retry_after: float | None = None  # seconds, if a node has advised them with `overloaded`
+    cause = ""  # a name for programs, such as "no_worker", if the node has given one
     _from_call = False  # the outcome of an ask or tell, as opposed to an error a handler created
 
     def __init_subclass__(cls, **options: Any) -> None:

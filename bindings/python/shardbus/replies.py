@@ -9,7 +9,15 @@ import re
 from typing import Any
 
 from . import checks, wire
-from .error_table import DecodeFailed, HandlerFailed, InvalidArgument, Rejected, TooLarge
+from .error_table import (
+    DecodeFailed,
+    HandlerFailed,
+    InvalidArgument,
+    NoSuchType,
+    Rejected,
+    TooLarge,
+    VersionMismatch,
+)
 from .errors import ShardbusError, error_from_code
 from .values import packing
 
@@ -71,24 +79,32 @@ def pack_rejection(error: Rejected) -> bytes:
     return name.encode() + b"\0" + details
 
 
-def decode_error(answer: wire.Reply) -> ShardbusError:
+def decode_error(answer: wire.Reply, type_name: str = "",
+                 node: wire.Welcome | None = None) -> ShardbusError:
+    """`type_name` is what was asked. A `node` does not know the types of features that it lacks."""
+    if answer.code == NoSuchType.code and node is not None:
+        if type_name == wire.WATCH_TYPE and not node.calls:
+            return VersionMismatch(f"node {node.node.name} does not support watches; upgrade it")
+        if type_name == wire.ENQUEUE_TYPE and not node.enqueue:
+            return VersionMismatch(f"node {node.node.name} does not support enqueue; upgrade it")
     if answer.code != Rejected.code:
         failure = error_from_code(answer.code, answer.text)
         if answer.retry_after_ms is not None:
             failure.retry_after = answer.retry_after_ms / 1000
-        return failure
-    try:
-        return Rejected(answer.text, packing.unpack(answer.payload))
-    except DecodeFailed as error:
-        return DecodeFailed(f"the details of rejection {answer.text!r}: {error.text}")
+    else:
+        try:
+            failure = Rejected(answer.text, packing.unpack(answer.payload))
+        except DecodeFailed as error:
+            return DecodeFailed(f"the details of rejection {answer.text!r}: {error.text}")
+    failure.cause = answer.cause
+    return failure
 
 
 def copy_error(error: ShardbusError, text: str) -> ShardbusError:
     """Returns a new error of the same kind. A rejection keeps its name instead of taking `text`."""
-    if isinstance(error, Rejected):
-        return Rejected(error.reason, copy.deepcopy(error.details))
-    other = error_from_code(error.code, text)
-    other.retry_after = error.retry_after
+    other = (Rejected(error.reason, copy.deepcopy(error.details)) if isinstance(error, Rejected)
+             else error_from_code(error.code, text))
+    other.retry_after, other.cause = error.retry_after, error.cause
     return other
 
 

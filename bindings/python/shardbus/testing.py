@@ -12,7 +12,8 @@ from typing import overload
 
 from . import behaviour, checks, clock
 from .broker import Broker
-from .client.client import Client, Entity, EntityId, Hosted, TypedEntity, connect
+from .client.client import Client, connect
+from .client.entity import Entity, EntityId, Hosted, TypedEntity
 from .error_table import InvalidArgument
 from .errors import ShardbusError
 from .stored_messages import DeadLetter, decode_letter

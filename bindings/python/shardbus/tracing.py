@@ -70,7 +70,7 @@ def outgoing_headers(type_name: str) -> dict[str, Any] | None:
     """Returns a new map with the trace headers for a message that is sent now, if it has any."""
     traces = _TRACES.get() or _NO_TRACES
     trace = traces.explicit or _of_current_span(traces.span) or traces.handled
-    if trace is None or type_name.startswith("$"):  # those are not the application's work
+    if trace is None or wire.is_internal(type_name):
         return None
     if trace.tracestate is None:
         return {"traceparent": trace.traceparent}

@@ -12,7 +12,6 @@ import shardbus
 from daemons import PATIENCE, SOURCE, environment
 from durable_cluster import Cluster
 from shardbus import tracing, wire
-from shardbus.client import client
 from shardbus.session import session
 
 sys.path.insert(0, pypi.opentelemetry())
@@ -231,7 +230,7 @@ def test_the_current_span_of_a_caller_is_sent_unless_a_context_is_explicit(clust
     parent(1) + "-more", parent(1) + "\n", "ff" + parent(1)[2:], f"00-{1:032x}-{0:016x}-01",
     parent(1, "0g")])
 def test_a_malformed_traceparent_is_ignored(cluster, monkeypatch, header):
-    monkeypatch.setattr(client, "outgoing_headers", lambda _: monkeypatch.undo() or {
+    monkeypatch.setattr("shardbus.client.entity.outgoing_headers", lambda _: monkeypatch.undo() or {
         "traceparent": header, "tracestate": "a=1"})
     assert cluster.ask("relay", "malformed", "threaded") == NONE
 

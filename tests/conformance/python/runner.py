@@ -41,7 +41,7 @@ def failure(error):
         rejection = ({"reason": error.reason, "details": msgpack.packb(error.details).hex()}
                      if isinstance(error, shardbus.Rejected) else {})
         return {"error": error.name, "code": error.code, "text": str(error),
-                "may_have_happened": error.may_have_happened, **rejection}
+                "may_have_happened": error.may_have_happened, "cause": error.cause, **rejection}
     cancelled = isinstance(error, asyncio.CancelledError)
     return {"error": "cancelled" if cancelled else "runner", "text": repr(error)}
 
@@ -56,13 +56,17 @@ async def close(command, _):
     await CLIENTS.pop(command["client"]).aclose()
 
 
-async def ask(command, timeout):
+async def ask(command, timeout, call=shardbus.AsyncEntity.ask):
     if "cancel_after_ms" in command:
         asyncio.get_running_loop().call_later(command["cancel_after_ms"] / 1000,
                                               asyncio.current_task().cancel)
-    value = await entity_of(command).ask(command["method"], payload_of(command), timeout,
-                                         command.get("operation"), retry=retry_of(command))
+    value = await call(entity_of(command), command["method"], payload_of(command), timeout,
+                       command.get("operation"), retry=retry_of(command))
     return {"value": msgpack.packb(value).hex()}
+
+
+async def enqueue(command, timeout):
+    return await ask(command, timeout, shardbus.AsyncEntity.enqueue)
 
 
 async def begin(command, timeout):
@@ -143,7 +147,8 @@ async def stop(command, timeout):
 
 
 ACTIONS = {action.__name__: action
-           for action in (connect, close, ask, begin, cancel, tell, flush, load, bare, host, stop)}
+           for action in (connect, close, ask, enqueue, begin, cancel, tell, flush, load, bare,
+                          host, stop)}
 ACTIONS["open"] = open_gate
 
 

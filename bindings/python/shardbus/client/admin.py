@@ -14,7 +14,8 @@ from ..concurrency import blocking
 from ..error_table import NoSuchMethod, NotAuthorised, NotReady, VersionMismatch
 
 if TYPE_CHECKING:
-    from .client import Caller, Entity
+    from .client import Caller
+    from .entity import Entity
 
 _Result = TypeVar("_Result")
 

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import copy
 import functools
 import os
 import random
 import sys
 import threading
 import weakref
-from concurrent.futures import Future
-from typing import Any, Callable, Generic, Optional, Sequence, TypeVar, Union, cast, overload
+from typing import Any, Optional, Sequence, Union, overload
 
 from ..concurrency import blocking
 from .. import checks, clock, wire
@@ -20,12 +18,14 @@ from ..session.addresses import listed
 from .admin import Admin, BlockingAdmin
 from ..concurrency.ask_limit import AskLimit
 from ..concurrency.blocking import OPEN_ASKS, AskFuture
-from ..call import AskHandle, Call, Done
+from ..call import AskHandle, Call
 from .control import AsyncControl, Control
 from ..session.credentials import KeyPath, credentials
-from ..error_table import InvalidArgument, Stopped, TooLarge, WouldDeadlock
+from .entity import (DEFAULT_TIMEOUT, AsyncEntity, AsyncTypedEntity, Entity, EntityId, Hosted,
+                     TypedEntity, _decode_reply, make_call)
+from ..error_table import InvalidArgument, Stopped, WouldDeadlock
 from ..errors import ShardbusError, outcome_of_call
-from ..concurrency.inbox import Inbox, LoopEvent
+from ..concurrency.inbox import LoopEvent
 from ..session.link import Link
 from ..session.owners import Owners
 from . import queries
@@ -33,68 +33,11 @@ from .retry import RetryPolicy, checked_policy, first_attempt, with_older_form
 from ..concurrency.scope import SCOPE
 from ..session.send_queue import WaitingTell
 from ..session.session import MAX_WAITING_BYTES, Session, Settings
-from ..tracing import OPENTELEMETRY, current_traces, outgoing_headers
-from .typed_calls import Calls, reply_reader, type_name_of
 from ..values import convert, packing
-from .watch import AsyncWatch, Watch
-
-EntityId = Union[str, bytes]
-DEFAULT_TIMEOUT = 5.0
-HANDLER_TELL_PATIENCE = 30.0
-_KEEP: Any = ...  # an option that stays as it was
-Hosted = TypeVar("Hosted")
-_Typed = TypeVar("_Typed", bound="_HasClass")
-
-
-def _decode_reply(payload: bytes, reply_type: Any) -> Any:
-    value = packing.unpack(payload)
-    return value if reply_type is None else convert.reply_converter(reply_type)(value, "reply")
-
-
-class _AwaitedAsk(AskHandle):
-    """Passes the reply or error to a task, in the order in which they arrive."""
-
-    __slots__ = ("outcome", "release", "_inbox", "_link")
-
-    def __init__(self, inbox: Inbox, link: Link) -> None:
-        self.cancelled, self.outbox = False, None
-        self.outcome: asyncio.Future = asyncio.Future(loop=inbox.loop)
-        self.release: Optional[Callable[[], None]] = None  # frees its slot of a worker's limit
-        self._inbox, self._link = inbox, link
-
-    def done(self, payload: Optional[bytes], error: Optional[ShardbusError],
-             on_loop: bool = False) -> None:
-        if not on_loop and (self._link.on_loop is not self._inbox.loop or self._inbox.calls):
-            self._inbox.post(self.done, payload, error, True)
-            return
-        if self.release is not None:
-            self.release()
-        if not self.outcome.done():
-            self.outcome.set_result(payload if error is None else error)
 
 
 def new_sender() -> int:
     return random.SystemRandom().randint(1, wire.MAX_INTEGER)
-
-
-def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
-              operation: Optional[EntityId], pack: Callable[[Any], bytes] = packing.pack,
-              deadline: Optional[float] = None, done: Optional[Done] = None,
-              handle: Optional[AskHandle] = None) -> Call:
-    headers = None
-    if OPENTELEMETRY in sys.modules or current_traces() is not None:  # saves a call
-        headers = outgoing_headers(type_name)
-    if operation is not None:
-        checks.operation(operation)
-        headers = {"op": operation} if headers is None else {"op": operation, **headers}
-    payload = pack(value)
-    if len(payload) > wire.PAYLOAD_BYTES:
-        raise TooLarge(f"payload of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}")
-    if not (type(method) is str and method.isascii() and len(method) <= wire.METHOD_BYTES):
-        checks.text("method", method, 0, wire.METHOD_BYTES)
-    # Half the cost of the constructor.
-    return tuple.__new__(Call, (type_name, entity_id, method, payload, deadline, done, headers,
-                                None, False, None, handle, None))
 
 
 class Caller:
@@ -195,7 +138,7 @@ class Caller:
         policy = self._retry if retry is None else checked_policy(retry)
         if older is not None and older != call.payload:
             call = with_older_form(link, policy, call, older)
-        if policy is not None and not call.type.startswith("$"):  # those are not deduplicated
+        if policy is not None and not wire.is_internal(call.type):  # not deduplicated
             call = first_attempt(link, policy, call)
         origin = call.origin
         if not (origin and origin.holds_ask and origin.holds_ask(call)):
@@ -210,7 +153,7 @@ class Caller:
     @outcome_of_call
     def ask_future(self, address: tuple, method: str, value: Any, timeout: Optional[float],
                    operation: Optional[EntityId], reply_type: Any = None,
-                   retry: Optional[RetryPolicy] = None, waits: bool = False) -> Future:
+                   retry: Optional[RetryPolicy] = None, waits: bool = False) -> AskFuture:
         handle, link = AskHandle(), self._own_link()
         link.check_threads()
         result = AskFuture(address, functools.partial(link.queue.cancel, handle), waits)
@@ -265,223 +208,6 @@ class Caller:
         except ShardbusError as error:  # `outcome_of_call` would cost a tenth of the tell
             error._from_call = True
             raise
-
-
-def _tell_patience(timeout: Optional[float]) -> Optional[float]:
-    return HANDLER_TELL_PATIENCE if timeout is None and SCOPE.get() is not None else timeout
-
-
-class Entity:
-    """The address of one entity. Threads: safe from any."""
-
-    def __init__(self, caller: Caller, type_name: str, entity_id: bytes):
-        self._caller = caller
-        self.type = type_name
-        self.id = entity_id
-
-    def __repr__(self) -> str:
-        return f"Entity({self.type!r}, {self.id!r})"
-
-    @outcome_of_call
-    def ask(self, method: str, payload: Any = None, timeout: Optional[float] = DEFAULT_TIMEOUT,
-            operation: Optional[EntityId] = None, *, reply_type: Any = None,
-            retry: Optional[RetryPolicy] = None) -> Any:
-        """Calls `method` and waits for its reply. Raises a ShardbusError.
-
-        `operation` is an id for the call: a repeat with the same id gets the first reply.
-        `retry` replaces the client's retry policy.
-        `reply_type` converts the reply, for example to a dataclass or a list of them.
-        """
-        if self._caller.link.in_callback():
-            raise WouldDeadlock("use ask_future in callbacks")
-        future = self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
-                                         reply_type, retry, waits=True)
-        scope = SCOPE.get()
-        try:
-            if scope is None or scope.signal is None:
-                return future.result()
-            with scope.signal.calling(future.withdraw):
-                return future.result()
-        except BaseException:
-            future.cancel()  # if the wait was interrupted, as by Ctrl-C
-            raise
-
-    async def ask_async(self, method: str, payload: Any = None,
-                        timeout: Optional[float] = DEFAULT_TIMEOUT,
-                        operation: Optional[EntityId] = None, *, reply_type: Any = None,
-                        retry: Optional[RetryPolicy] = None) -> Any:
-        """The awaitable form of `ask`. Cancelling it removes the call if that has not started."""
-        caller, loop = self._caller, asyncio.get_running_loop()
-        try:
-            link = caller.link
-            inbox = link.inbox
-            if inbox is None or inbox.loop is not loop:  # as after a fork
-                link = caller._own_link()
-                inbox = link.inbox = Inbox(loop)
-            link.invited, ask = inbox, _AwaitedAsk(inbox, link)
-            deadline = None if checks.seconds(timeout) is None else clock.now() + timeout
-            call = make_call(self.type, self.id, method, payload, operation, packing.pack, deadline,
-                             ask.done, ask)
-            plain = (retry is None and operation is None and caller._retry is None
-                     and SCOPE.get() is None and not caller._ask_limits)
-            if not plain:
-                call = caller._stamped(call, True)
-                older = None if operation is None else packing.pack_as_0_2(payload)
-                if limit := caller._ask_limits.get(loop):
-                    group = (self.type, method, len((call.headers or {}).get("$chain", ())))
-                    await limit.acquire(group, call.deadline and call.deadline - clock.now())
-                    ask.release = functools.partial(limit.release, group)
-            try:
-                if plain:
-                    link.queue.put_ask(call)
-                else:
-                    caller._submit_ask(link, call, retry, older)
-            except ShardbusError as refusal:
-                ask.done(None, refusal, True)
-            reply = await ask.outcome
-            if type(reply) is not bytes:
-                raise reply
-            return packing.unpack(reply) if reply_type is None else _decode_reply(reply, reply_type)
-        except asyncio.CancelledError:
-            link.queue.cancel(ask)
-            raise
-        except ShardbusError as failure:
-            failure._from_call = True
-            reply = ask = call = None  # or a cycle through this frame would keep the caller's too
-            raise
-
-    def ask_future(self, method: str, payload: Any = None,
-                   timeout: Optional[float] = DEFAULT_TIMEOUT,
-                   operation: Optional[EntityId] = None, *, reply_type: Any = None,
-                   retry: Optional[RetryPolicy] = None) -> Future:
-        """Like `ask`, but gives a concurrent.futures.Future at once."""
-        return self._caller.ask_future((self.type, self.id), method, payload, timeout, operation,
-                                       reply_type, retry)
-
-    def watch(self, method: str, payload: Any = None, *, reply_type: Any = None) -> Watch:
-        """Yields the result of a read-only method, now and whenever it changes.
-
-        It shows only committed state, may skip values, and never goes backwards. It continues
-        through moves and lost connections. Nothing is sent until a value is wanted.
-        """
-        return Watch(*self._watched(method, payload, reply_type))
-
-    @outcome_of_call
-    def _watched(self, method: str, payload: Any, reply_type: Any) -> tuple:
-        if reply_type is not None:
-            convert.reply_converter(reply_type)  # an unusable type fails here
-        return (self._caller, make_call(self.type, self.id, method, payload, None),
-                functools.partial(_decode_reply, reply_type=reply_type))
-
-    def tell(self, method: str, payload: Any = None,
-             operation: Optional[EntityId] = None) -> None:
-        """Sends a message without an answer. Raises Overloaded when too many wait to be sent."""
-        self._caller.tell((self.type, self.id), method, payload, operation)
-
-    @outcome_of_call
-    def tell_wait(self, method: str, payload: Any = None, timeout: Optional[float] = None,
-                  operation: Optional[EntityId] = None) -> None:
-        """Like `tell`, but waits for capacity, first come first served.
-
-        Raises Overloaded after `timeout` seconds, or Stopped; the tell was then not accepted.
-        In a handler the default is 30 seconds, because entities may be waiting for each other.
-        """
-        checks.seconds(timeout)
-        if self._caller.link.in_callback():
-            raise WouldDeadlock("use tell in callbacks")
-        waiting = WaitingTell()
-        self._caller.tell((self.type, self.id), method, payload, operation, waiting)
-        waiting.wait(_tell_patience(timeout), (self.type, self.id))
-
-    async def tell_wait_async(self, method: str, payload: Any = None,
-                              timeout: Optional[float] = None,
-                              operation: Optional[EntityId] = None) -> None:
-        """The awaitable form. Cancelling it withdraws the tell unless it was just accepted."""
-        checks.seconds(timeout)
-        waiting = WaitingTell()
-        self._caller.tell((self.type, self.id), method, payload, operation, waiting)
-        await waiting.wait_async(_tell_patience(timeout))
-
-    def activate(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
-        """Starts the entity, in order with earlier messages. True if it was not active."""
-        return self.ask("$activate", timeout=timeout)
-
-    def passivate(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
-        """Stops the entity in the same way and keeps only durable state. True if it was active."""
-        return self.ask("$passivate", timeout=timeout)
-
-    def shard_id(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> int:
-        """Asks a node for the entity's shard."""
-        return self._caller.control(timeout).owner_for(self.type, self.id).shard
-
-    async def shard_id_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> int:
-        return (await self._caller.control_async(timeout).owner_for(self.type, self.id)).shard
-
-    async def activate_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
-        return await self.ask_async("$activate", timeout=timeout)
-
-    async def passivate_async(self, timeout: Optional[float] = DEFAULT_TIMEOUT) -> bool:
-        return await self.ask_async("$passivate", timeout=timeout)
-
-
-class AsyncEntity(Entity):
-    """The same for asyncio: `await entity.ask(...)`."""
-
-    ask = Entity.ask_async
-    tell_wait = Entity.tell_wait_async
-    activate = Entity.activate_async
-    passivate = Entity.passivate_async
-    shard_id = Entity.shard_id_async
-
-    def watch(self, method: str, payload: Any = None, *, reply_type: Any = None) -> AsyncWatch:
-        return AsyncWatch(*self._watched(method, payload, reply_type))
-
-
-class _HasClass(Entity, Generic[Hosted]):
-    def __init__(self, caller: Caller, cls: type[Hosted], entity_id: EntityId):
-        super().__init__(caller, *Caller._address(type_name_of(cls), entity_id))
-        self._cls = cls
-        self._options: dict[str, Any] = {}
-
-    def with_options(self: _Typed, *, timeout: Optional[float] = _KEEP,
-                     operation: Optional[EntityId] = _KEEP,
-                     retry: Optional[RetryPolicy] = _KEEP) -> _Typed:
-        """Returns the same address, whose `call` and `call_async` pass these to `ask`."""
-        other = copy.copy(self)
-        given = {"timeout": timeout, "operation": operation, "retry": retry}
-        other._options = self._options | {key: one for key, one in given.items()
-                                          if one is not _KEEP}
-        return other
-
-    def _watched(self, method: str, payload: Any, reply_type: Any) -> tuple:
-        caller, call, decode = super()._watched(method, payload, reply_type)
-        if reply_type is not None or not hasattr(self._cls, method):
-            return caller, call, decode
-        read = reply_reader(self._cls, method)
-        return caller, call, lambda data: read(decode(data))
-
-    @property
-    def call_async(self) -> Hosted:
-        """The awaitable form of `call`."""
-        ask = functools.partial(self.ask_async, **self._options)
-        return cast(Hosted, Calls(self._cls, ask, True))
-
-
-class TypedEntity(_HasClass[Hosted]):
-    """An address that knows its class: `bus.entity(Wallet, "ann").call.add(5)`."""
-
-    @property
-    def call(self) -> Hosted:
-        """The handlers as functions that ask, and convert the reply to the annotated type."""
-        return cast(Hosted, Calls(self._cls, functools.partial(self.ask, **self._options), False))
-
-
-class AsyncTypedEntity(_HasClass[Hosted], AsyncEntity):
-    """The same for asyncio: `await entity.call.add(5)`."""
-
-    @property
-    def call(self) -> Hosted:
-        return self.call_async
 
 
 ROUTES = {"any": Session, "owners": Owners}

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from .. import checks
-from ..client.client import (
+from ..client.entity import (
     DEFAULT_TIMEOUT,
     AsyncEntity,
     Entity,
@@ -27,7 +27,7 @@ from .shared_read import SharedRead
 
 
 class CachedEntity:
-    """Has an Entity's `ask`, `tell`, `tell_wait` and their async forms. Threads: safe from any."""
+    """Has an Entity's `ask`, `tell`, `tell_wait`, `enqueue` and their async forms. Thread-safe."""
 
     def __init__(self, flights: Flights, entity: Entity, reads: frozenset[str]) -> None:
         self._flights = flights
@@ -35,7 +35,7 @@ class CachedEntity:
         self._reads = reads
         self.type = entity.type
         self.id = entity.id
-        follow_client(self, entity, "ask", "tell_wait")
+        follow_client(self, entity, "ask", "tell_wait", "enqueue")
 
     def __repr__(self) -> str:
         return f"CachedEntity({self.type!r}, {self.id!r})"
@@ -92,6 +92,19 @@ class CachedEntity:
                               operation: str | bytes | None = None) -> None:
         with self._sending(method):
             await self._entity.tell_wait_async(method, payload, timeout, operation)
+
+    def enqueue(self, method: str, payload: Any = None, timeout: float | None = DEFAULT_TIMEOUT,
+                operation: str | bytes | None = None, *, retry: RetryPolicy | None = None) -> None:
+        """A read that follows may still run before the stored message does."""
+        with self._sending(method):
+            self._entity.enqueue(method, payload, timeout, operation, retry=retry)
+
+    async def enqueue_async(self, method: str, payload: Any = None,
+                            timeout: float | None = DEFAULT_TIMEOUT,
+                            operation: str | bytes | None = None, *,
+                            retry: RetryPolicy | None = None) -> None:
+        with self._sending(method):
+            await self._entity.enqueue_async(method, payload, timeout, operation, retry=retry)
 
     def _calls(self, ask: Callable[..., Any], awaits: bool) -> Any:
         entity = self._entity

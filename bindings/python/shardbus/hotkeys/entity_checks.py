@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ..client.client import AsyncEntity, Entity
+from ..client.entity import AsyncEntity, Entity
 from ..error_table import InvalidArgument
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from .. import checks, clock
 from ..client.admin import Admin, BlockingAdmin
-from ..client.client import Entity
+from ..client.entity import Entity
 from ..client.retry import RetryPolicy, checked_policy
 from ..error_table import Stopped, WouldDeadlock
 from ..errors import ShardbusError

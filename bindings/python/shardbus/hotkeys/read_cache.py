@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterable
 
 from .. import checks
-from ..client.client import Entity
+from ..client.entity import Entity
 from ..error_table import InvalidArgument
 from .cached_entity import CachedEntity
 from .entity_checks import checked_entity

@@ -8,7 +8,8 @@ from collections.abc import Callable
 
 from .. import clock, replies, wire
 from ..call import Call
-from ..client.client import DEFAULT_TIMEOUT, Caller
+from ..client.client import Caller
+from ..client.entity import DEFAULT_TIMEOUT
 from ..client.retry import RetryPolicy
 from ..concurrency import blocking
 from ..concurrency.inbox import Inbox, LoopEvent

@@ -10,7 +10,7 @@ from typing import Any, Optional, TypeVar
 
 from .. import checks
 from ..client.admin import run_blocking
-from ..client.client import DEFAULT_TIMEOUT, AsyncEntity, Entity
+from ..client.entity import DEFAULT_TIMEOUT, AsyncEntity, Entity
 from ..client.retry import RetryPolicy
 from ..error_table import InvalidArgument, NoSuchType, Timeout, UnknownOutcome
 from ..errors import ShardbusError, outcome_of_call

@@ -336,7 +336,7 @@ class Session:
         own = self.settings
         fields: dict = {"version": [1, 0], "role": own.role, "cluster": own.cluster,
                         "sender": own.sender, "name": own.name, "max_batch": own.max_batch,
-                        "features": [wire.LIFECYCLE, wire.DURABLE, wire.CALLS]}
+                        "features": [wire.LIFECYCLE, wire.DURABLE, wire.CALLS, wire.ENQUEUE]}
         if own.behaviours:
             fields["behaviours"] = own.behaviours
         if own.process:
@@ -536,7 +536,7 @@ class Session:
             self.flush(now)
 
     def _take_answer(self, envelope: wire.Envelope) -> None:
-        correlation, code, text, payload, _ = answer = envelope.value
+        correlation, code, text, payload, _, _ = answer = envelope.value
         if self.settings.role == "worker" and self.state == "open":
             self.handler.received(envelope)  # for its credit
         ask, tells_before = self._asks.pop(correlation)
@@ -547,7 +547,7 @@ class Session:
             return
         self._tells.confirm(tells_before)
         if code:
-            ask.done(None, decode_error(answer))
+            ask.done(None, decode_error(answer, ask.type, self.welcome))
         else:
             ask.done(payload, None)
 

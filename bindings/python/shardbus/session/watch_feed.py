@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from .. import wire
 from ..call import AskHandle, Call
-from ..error_table import DecodeFailed, Malformed, NoSuchType, Stopped, VersionMismatch
+from ..error_table import DecodeFailed, Malformed, NoSuchType, Stopped
 from ..errors import ShardbusError
 from ..replies import advised_pause
 from ..values.packing import unpack
@@ -90,8 +90,6 @@ class WatchFeed:
         transient = error.retry != "no" or isinstance(error, Stopped)  # another node may be up
         if self.link.watches.closed:
             listener.ended(Stopped("the client is closed"))
-        elif isinstance(error, NoSuchType) and wire.WATCH_TYPE in error.text:
-            listener.ended(VersionMismatch("the node does not support watches; upgrade it"))
         elif isinstance(error, NoSuchType) or not transient:
             listener.ended(error)
         elif listener.interrupted():

@@ -8,8 +8,10 @@ from typing import Any, NamedTuple
 from .kinds import (
     ADDRESS_BYTES,
     CALLS,
+    CAUSE_BYTES,
     DETAILS_BYTES,
     DURABLE,
+    ENQUEUE,
     FRAME_BYTES,
     HEADERS_BYTES,
     ID_BYTES,
@@ -71,6 +73,7 @@ class Reply(NamedTuple):
     text: str
     payload: bytes
     retry_after_ms: int | None = None
+    cause: str = ""
 
 
 class NodeInfo(NamedTuple):
@@ -98,6 +101,7 @@ class Welcome(NamedTuple):
     views: bool = False
     maps: bool = False
     slots: bool = False
+    enqueue: bool = False
 
 
 class Refusal(NamedTuple):
@@ -175,6 +179,13 @@ def parse_message(envelope: Envelope) -> Message:
                    _time_left(rest[2]), _headers(rest[4]), payload)
 
 
+def _cause(value: Any) -> str:
+    try:
+        return value if isinstance(value, str) and len(value.encode()) <= CAUSE_BYTES else ""
+    except UnicodeError:
+        return ""
+
+
 def parse_reply(envelope: Envelope) -> Reply:
     body = envelope.body
     if envelope.kind == Kind.ERROR:
@@ -182,11 +193,13 @@ def parse_reply(envelope: Envelope) -> Reply:
         if code == 0:
             raise Malformed("an error without a code")
         text = as_text(body[1], TEXT_BYTES) if len(body) > 1 else ""
+        cause = _cause(body[3]) if len(body) > 3 else ""
         if code == INVALID_ARGUMENT and len(body) > 2 and isinstance(body[2], bytes):
-            return Reply(envelope.correlation, REJECTED, text, as_bytes(body[2], DETAILS_BYTES))
+            return Reply(envelope.correlation, REJECTED, text, as_bytes(body[2], DETAILS_BYTES),
+                         None, cause)
         advised = (code == OVERLOADED and len(body) > 2 and type(body[2]) is int
                    and 0 <= body[2] <= TIME_LEFT_MS)
-        return Reply(envelope.correlation, code, text, b"", body[2] if advised else None)
+        return Reply(envelope.correlation, code, text, b"", body[2] if advised else None, cause)
     empty = not body or body[0] is None
     return Reply(envelope.correlation, 0, "",
                  b"" if empty else as_bytes(body[0], PAYLOAD_BYTES))
@@ -225,7 +238,8 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         limit("payload_bytes", PAYLOAD_BYTES), as_int(fields.get("ping_ms", 0)),
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
-          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS, MAPS, SLOTS)))
+          for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS, MAPS, SLOTS,
+                       ENQUEUE)))
 
 
 def _refuse_zero() -> int:

@@ -36,7 +36,7 @@ def _common_envelope(value: Any, size: int) -> Envelope | None:
         if not (type(kind) is type(flags) is type(correlation) is int and kind == 3
                 and 0 <= flags <= 1 and type(payload) is bytes):
             return None
-        answer = _new(Reply, (correlation, 0, "", payload, None))
+        answer = _new(Reply, (correlation, 0, "", payload, None, ""))
         return _new(Envelope, (_REPLY, flags, correlation, [payload], size, answer))
     return _common_message(value, size) if len(value) == 12 else None
 

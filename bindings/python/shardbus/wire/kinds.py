@@ -18,7 +18,9 @@ WORKERS = "workers"
 VIEWS = "views"
 MAPS = "maps"
 SLOTS = "slots"
+ENQUEUE = "enqueue"
 WATCH_TYPE = "$watch"
+ENQUEUE_TYPE = "$enqueue"
 OVERFLOW = 4  # the level of pressure at which a worker refuses tells (PRESSURE.md)
 KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)
 STOP_REASONS = ("moved", "idle", "evicted", "requested", "failed")
@@ -34,12 +36,18 @@ CORRELATION_BYTES = 40
 CURSOR_BYTES = 64
 HEADERS_BYTES = 8192
 TEXT_BYTES = 1024
+CAUSE_BYTES = 64
 REASON_BYTES = 128
 DETAILS_BYTES = 65536
 ADDRESS_BYTES = 256
 TIME_LEFT_MS = 86_400_000
 SHARD_COUNT = 65536
 DEPTH = 32
+
+
+def is_internal(type_name: str) -> bool:
+    """True for the reserved types whose asks carry no message of the application."""
+    return type_name.startswith("$") and type_name != ENQUEUE_TYPE
 
 
 class Kind(enum.IntEnum):

@@ -14,7 +14,7 @@ import types
 from collections.abc import Callable, Coroutine, Generator, Sequence
 from typing import Any
 
-from ..client.client import Entity
+from ..client.entity import Entity
 from ..values.compare import attributes_of
 from ..values.records import record_of
 from ..values.sharing import is_mutable, owned_by, references

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from .. import behaviour, checks, replies, tracing, wire
-from ..client.client import Entity, EntityId, Hosted, TypedEntity, make_call
+from ..client.entity import Entity, EntityId, Hosted, TypedEntity, make_call
 from ..concurrency import blocking
 from ..concurrency.scope import SCOPE, Scope
 from ..error_table import ConfigMismatch, HandlerFailed, InvalidArgument, NoReply, Rejected

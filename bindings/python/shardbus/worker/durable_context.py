@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, cast
 
 from .. import checks, replies, wire
 from ..call import Call, Origin
-from ..client.client import Caller, EntityId
+from ..client.client import Caller
+from ..client.entity import EntityId
 from ..concurrency.scope import SCOPE, Scope
 from ..error_table import HandlerFailed, Overloaded, Rejected, StaleOwner, TooLarge, UnknownOutcome
 from ..replies import Answer
@@ -224,7 +225,7 @@ class DurableContext(Context):
 
     def _hold_ask(self, call: Call) -> bool:
         """An ask from outside a turn waits for a save, unless that save may be waiting for it."""
-        if not self._exposed or call.type.startswith("$"):
+        if not self._exposed or wire.is_internal(call.type):
             return False
         self._has_output = True
         with self._emitting:
