@@ -33,7 +33,7 @@ class Slow:
 
     def __init__(self, monkeypatch):
         self.settings = Settings("client", 7)
-        self.state, self.rejection = "open", None
+        self.state, self.rejection, self.successor = "open", None, None
         self.now, self.received, self.ended = 100.0, 0, False
         monkeypatch.setattr(clock, "now", lambda: self.now)
 

@@ -126,7 +126,7 @@ def test_the_payload_of_a_dead_letter(packed, payload):
 
 def test_after_a_goodbye_no_address_holds_the_worker_up(monkeypatch):
     monkeypatch.setattr("shardbus.session.session.HELLO_PATIENCE", 3600)
-    monkeypatch.setattr("shardbus.session.session.LEAVE_PATIENCE", 3600)
+    monkeypatch.setattr("shardbus.session.goodbye_0_3.LEAVE_PATIENCE", 3600)
     monkeypatch.setattr("shardbus.worker.worker.new_sender", lambda: 5)  # the first of five
     with Node() as first, Node(reject={"code": 6, "retry_after_ms": 3_600_000}) as full, \
             Node() as last, socket.socket() as closed, \

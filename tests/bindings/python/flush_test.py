@@ -252,12 +252,12 @@ def test_the_final_flush_measures_lack_of_progress(monkeypatch):
     flush = final_flush.FinalFlush(ledger)
     for batch in batches[:5]:
         now[0] += 2.9
-        assert not flush.stalled()
+        assert not flush.stalled(shardbus.clock.now())
         ledger.settle(batch, 1, lost=False)
-        assert not flush.stalled()
+        assert not flush.stalled(shardbus.clock.now())
     now[0] += 3.1
     ledger.settle(ledger.accept(), 1, lost=False)  # later tells do not prolong it
-    assert flush.stalled()
+    assert flush.stalled(shardbus.clock.now())
 
 
 def test_a_collected_client_delivers_its_tells_and_disconnects(starved, route, impatient, caplog):

@@ -52,6 +52,9 @@ class Node:
 
     def send(self, *envelopes):
         self.session.receive([b"".join(envelopes)], self.world.now)
+        if (closing := self.session.successor) is not None:
+            self.world._attempts[closing] = self.world._attempts[self.session]
+            self.session.successor, self.session = None, closing
 
     def methods(self):
         """Gives what came since the last look: methods, or the names of other kinds."""

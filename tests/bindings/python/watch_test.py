@@ -9,7 +9,7 @@ import pytest
 import shardbus
 from daemons import PATIENCE
 from fake_broker import REPLY, FakeBroker, pack
-from shardbus.session import final_flush, session
+from shardbus.session import final_flush
 from waiting import wait_until
 from watch_broker import WatchBroker
 
@@ -115,7 +115,7 @@ def test_a_cancelled_task_loses_no_value(node):
 
 
 def test_it_does_not_keep_the_client_at_a_node_that_stops(node, bus, monkeypatch):
-    monkeypatch.setattr(session, "LEAVE_PATIENCE", 3600)
+    monkeypatch.setattr("shardbus.session.goodbye_0_3.LEAVE_PATIENCE", 3600)
     watch = bus.entity("show", "rock").watch("map")
     values = bus.later(lambda: [next(watch), next(watch)])
     node.give(1, b"1")

@@ -32,7 +32,8 @@ from . import queries
 from .retry import RetryPolicy, checked_policy, first_attempt, with_older_form
 from ..concurrency.scope import SCOPE
 from ..session.send_queue import WaitingTell
-from ..session.session import MAX_WAITING_BYTES, Session, Settings
+from ..session.session import Session
+from ..session.settings import MAX_WAITING_BYTES, Settings
 from ..values import convert, packing
 
 
@@ -258,11 +259,12 @@ class Client(Caller):
     def close(self, timeout: Optional[float] = None) -> None:
         """Sends what was handed over, says goodbye, and ends every open ask.
 
-        It waits out backpressure. After `timeout` seconds, or three without a response from a node,
-        it gives up and logs how many tells are undelivered.
+        It waits out backpressure. After `timeout` seconds it gives up and logs how many tells are
+        undelivered. Without a timeout, it does so after three seconds in which no node responds.
         """
         if checks.seconds(timeout) is not None:
             self.link.limit_stop(timeout)
+            self.link.allow_stop(timeout)
         self._closed = True
         self.link.stop()
 
@@ -293,6 +295,7 @@ class AsyncClient(Client):
     async def aclose(self, timeout: Optional[float] = None) -> None:
         if checks.seconds(timeout) is not None:
             self.link.limit_stop(timeout)
+            self.link.allow_stop(timeout)
         try:
             await asyncio.get_running_loop().run_in_executor(None, self.close)
         except asyncio.CancelledError:

@@ -28,6 +28,10 @@ class AnswerBacklog:
     def needs_confirmation(self) -> bool:
         return self.overdrawn - self._read >= MAX_BYTES // 4
 
+    @property
+    def waiting(self) -> int:
+        return self._count
+
     def change(self, count: int, size: int) -> None:
         with self._lock:
             self._count += count

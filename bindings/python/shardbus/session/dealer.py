@@ -15,7 +15,8 @@ from .handshake import FAILED, Handshake, Next
 from .mechanism_probe import MechanismProbe
 from .poller import Poller, is_readable
 from .resolver import Resolver
-from .session import SLICE, Session
+from .session import Session
+from .settings import SLICE
 
 LOG = logging.getLogger("shardbus")
 
@@ -39,6 +40,7 @@ class Dealer:
         self.session = session
         self._context = context
         self._poller = poller
+        self._resolver = resolver
         # States that follow a worker to its next node wait for only a few seconds.
         self._dialer = Dialer(resolver, session.settings.addresses, session.settings.first,
                               hurried=session.settings.role == "worker")
@@ -72,6 +74,12 @@ class Dealer:
             self._follow(self._handshake.failed(*self._failure), clock.now())
         elif broken:
             self._broke(clock.now())
+
+    def replacement(self, drained: Session) -> Dealer:
+        """Returns a dealer for the session that has passed this one on, at its next address."""
+        other = Dealer(self._context, self._poller, drained, self._resolver)
+        other._dialer, self._dialer = self._dialer, other._dialer
+        return other
 
     def _broke(self, now: float) -> None:
         if self.session.state == "greeting" and self._dialer.has_more_records:
@@ -120,6 +128,8 @@ class Dealer:
     def _rebuild(self, now: float) -> None:
         self.close(0)
         self._frames.clear()
+        if self.session.moving:
+            self._dialer.hurry()
         endpoint = self._dialer.next_endpoint(now)
         while endpoint is not None and not self._begin(endpoint):
             endpoint = self._dialer.next_endpoint(now) if self._dialer.has_more_records else None
@@ -152,6 +162,14 @@ class Dealer:
             self.close(0)
         return self._socket is not None
 
+    def retire(self) -> None:
+        """Closes the socket. A session that ended gracefully has its GOODBYE to send."""
+        if self.session.state == "stopped":
+            self.send()
+            self.finish()
+        else:
+            self.close(0)
+
     def finish(self) -> None:
         """Closes the socket for good, once what was sent to a node that greeted us is out."""
         self.close(0 if self.session.welcome is None else LINGER_MS)
@@ -178,6 +196,8 @@ class Dealer:
                 self._poller.used.add(self._socket)
                 return
             count += self.session.receive(self._socket.recv_multipart(_DONTWAIT), clock.now())
+            if (successor := self.session.successor) is not None:
+                self.session.successor, self.session = None, successor
 
     def _take_events(self) -> bool:
         """Reads what happened to the connection; whether it broke or was refused.

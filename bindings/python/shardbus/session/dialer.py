@@ -52,6 +52,10 @@ class Dialer:
             self._records.clear()
             self._attempt, self.move_on_at = None, math.inf
 
+    def hurry(self) -> None:
+        """Makes all later attempts `hurried`."""
+        self._hurried = len(self._addresses) > 1
+
     def stay(self) -> None:
         """The record accepts connections, so it gets the time to try every key."""
         self.move_on_at = math.inf

@@ -43,8 +43,12 @@ class FinalFlush:
         self._left = tells.pending_in(self._flush)
         self.give_up_at = self._warn_at = clock.now() + PATIENCE
 
-    def stalled(self) -> bool:
-        left, now = self._tells.pending_in(self._flush), clock.now()
+    def extend(self, now: float) -> None:
+        """The user's deadline allows more time, so the next check finds no stall."""
+        self.give_up_at = max(self.give_up_at, now + POLL_SECONDS)
+
+    def stalled(self, now: float) -> bool:
+        left = self._tells.pending_in(self._flush)
         if left < self._left:
             self._left, self.give_up_at = left, now + PATIENCE
             self._warn_at = max(self._warn_at, self.give_up_at)
@@ -63,7 +67,8 @@ def flush_for_exit(*links: Link) -> None:
     try:
         for _, flush in flushes:
             # The threads of a finalizing interpreter no longer run.
-            while not (sys.is_finalizing() or flush.done.wait(POLL_SECONDS) or flush.stalled()):
+            while not (sys.is_finalizing() or flush.done.wait(POLL_SECONDS)
+                       or flush.stalled(clock.now())):
                 pass
     finally:
         for link, flush in flushes:

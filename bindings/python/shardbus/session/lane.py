@@ -60,6 +60,8 @@ class Lane:
 
     def step(self, wanted: Optional[Way]) -> Step:
         """Says what to do now, if `wanted` is the way that messages should take."""
+        if self.way is not None and self.way.drained:
+            return Step.HOLD
         if self.fence is not None:
             news = self.entry.owner is not None and self.entry != self.fence.entry
             return Step.FENCE if news else Step.HOLD

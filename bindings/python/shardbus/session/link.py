@@ -67,6 +67,7 @@ class Link(threading.Thread):
         self._final: Optional[final_flush.FinalFlush] = None  # exists once it is told to stop
         self._last_words = self._released = False
         self._stop_by = math.inf  # then a stop gives up, even if the node responds
+        self._patient_until = -math.inf  # until then it does not, even if no node responds
         self._over = threading.Event()  # see `runs`
         self._resolver = Resolver(self.call)
         self.invited: Optional[Inbox] = None  # set by a loop that uses the link
@@ -223,6 +224,10 @@ class Link(threading.Thread):
         """Makes a stop give up on the pending tells after that time."""
         self._stop_by = min(self._stop_by, clock.now() + seconds)
 
+    def allow_stop(self, seconds: float) -> None:
+        """Lets a stop wait that long for a node to take the pending tells and replies."""
+        self._patient_until = clock.now() + seconds
+
     def worth_waiting(self) -> bool:
         """True if pending tells only lack credit, and nobody has limited the wait for it."""
         now = clock.now()
@@ -304,8 +309,11 @@ class Link(threading.Thread):
         if self._final is None:
             return
         now = clock.now()
-        stalled = self._final.stalled() or now >= self._stop_by
+        if now < self._patient_until and self._may_deliver_more():
+            self._final.extend(now)
+        stalled = self._final.stalled(now) or now >= self._stop_by
         if self.session.waiting and not stalled:
+            self._last_words = False  # the PING must follow these too
             return
         sessions = self.session.sessions
         if not self._last_words:
@@ -315,6 +323,16 @@ class Link(threading.Thread):
         if stalled or not any(session.owes_word for session in sessions):
             self.session.stop()
             self._stopping = True
+
+    def _may_deliver_more(self) -> bool:
+        session = self.session
+        if session.refused:
+            return False
+        if session.settings.role == "client":
+            return bool(self.queue.tells.pending)
+        unsent = self.queue.tells.pending or session.answers.waiting
+        return (bool(unsent) and (session.state != "closed" or session.wants_node)
+                or any(one.owes_word for one in session.sessions))
 
     def _needs_thread(self) -> bool:
         return bool(self.futures) or self._stopping or self._final is not None
@@ -356,8 +374,12 @@ class Link(threading.Thread):
         try:
             self._ticking, self._keeps_ticking = self._keeps_ticking, False
             self._stepping, self.awake, self.on_loop = threading.get_ident(), False, loop
-            for dealer in self._dealers.values() if ready else ():
+            for session, dealer in [*self._dealers.items()] if ready else ():
                 dealer.receive(ready)
+                if dealer.session is not session:  # it was drained
+                    self._dealers[dealer.session] = dealer
+                    self._dealers[session] = dealer.replacement(session)
+                    self._upkeep_at = -math.inf
             now = clock.now()
             self._queue_timers(now)
             self._run_calls()
@@ -380,13 +402,14 @@ class Link(threading.Thread):
         self._keep_dealers(now)
         self._settle()
         self._stop_if_read()
-        if isinstance(self.session, Session):  # with Owners, messages may wait for the next tick
+        # With Owners or during a move, messages may wait for the next tick.
+        if isinstance(self.session, Session) and not self.session.moving:
             self._upkeep_at = now + WATCH_SECONDS
 
     def _keep_dealers(self, now: float) -> None:
         wanted = self.session.sessions
         for session in self._dealers.keys() - wanted:
-            self._dealers.pop(session).close(0)
+            self._dealers.pop(session).retire()
         for session in wanted:
             if session not in self._dealers:
                 self._dealers[session] = Dealer(self._zmq, self._poller, session, self._resolver)

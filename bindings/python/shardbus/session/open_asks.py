@@ -49,6 +49,11 @@ class OpenAsks:
             self.unsent_bytes -= len(call.payload)
         return self.sent.pop(correlation, (call, 0))
 
+    def move_sent(self, other: OpenAsks) -> None:
+        """`other` must be new. It watches their deadlines from now on."""
+        other.sent, other.newest, self.sent = self.sent, self.newest, {}
+        other._watch_new()
+
     def fail(self, correlation: object, error: ShardbusError) -> bool:
         """False if there is no such ask."""
         call = self.pop(correlation)[0]

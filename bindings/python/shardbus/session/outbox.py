@@ -35,6 +35,8 @@ class Outbox:
         self.waiting: collections.deque[int | Call | bytes] = collections.deque()
         self.ready: collections.deque[bytes] = collections.deque()  # for the next frames
         self.may_withdraw = False  # the node has the `calls` feature
+        self.holds_calls = False  # they could overtake those of a closing session
+        self.is_closing = False  # it belongs to such a session
         self._answers = answers
         self._counters = counters
         self._peer = peer
@@ -52,8 +54,24 @@ class Outbox:
         self.epoch += 1
         self.tells.lose(self._peer(), why)
         self.asks.fail_all(self.asks.sent, UnknownOutcome, why)
-        sizes = [len(item) for item in self.waiting if isinstance(item, bytes)]
-        self._drop_waiting(bytes)
+        self._drop_answers(bytes)
+
+    def move_sent(self, closing: Outbox) -> None:
+        """Passes on what was sent. Unsent calls and replies stay, for the next node."""
+        self.epoch += 1
+        closing.is_closing, closing.may_withdraw = True, self.may_withdraw
+        closing.tells, self.tells = self.tells, closing.tells
+        closing.ready.extend(self.ready)
+        self.ready.clear()
+        self.asks.move_sent(closing.asks)
+        for call, _ in closing.asks.sent.values():
+            if call.handle is not None and call.handle.outbox is self:
+                call.handle.outbox = closing
+        self._drop_answers(Free)  # fences and reports mean nothing to another node
+
+    def _drop_answers(self, kind: type[bytes]) -> None:
+        sizes = [len(item) for item in self.waiting if isinstance(item, kind)]
+        self._drop_waiting(kind)
         self._answers.change(-len(sizes), -sum(sizes))
         self._answers.confirm(self._answers.overdrawn)
 
@@ -80,7 +98,7 @@ class Outbox:
         This equals `add` and `flush` for each, at a fraction of the cost. It stops at an item that
         needs a decision: no call, a repeated or late one, an entity's, or one beyond the limits.
         """
-        if self.waiting:
+        if self.waiting or self.holds_calls:
             return 0
         asks, pack, ready, tells = self.asks, self.pack, self.ready, self.tells
         count, size = self._count, self._bytes
@@ -206,7 +224,7 @@ class Outbox:
             item for item in self.waiting if not isinstance(item, kind))
 
     def _send(self, number: int | None, call: Call, now: float, welcome: wire.Welcome) -> bool:
-        """Sends the call, or ends it if it must not be sent. False: it has to wait for credit."""
+        """Sends the call, or ends it if it must not be sent. False: it has to wait."""
         (name, entity_id, method, payload, deadline, _, headers, generation, repeats, origin,
          handle, batch) = call
         if origin and origin.epoch != self.epoch:  # its number may now be another entity's
@@ -225,6 +243,8 @@ class Outbox:
                 "previous session; send it again from the new object")
         elif left < 0:
             error = Expired()
+        elif self.holds_calls:
+            return False
         else:
             rest = (headers, wire.FLAG_GREETED, generation, self.pack)
             sent = self._spend(wire.ask(number, name, entity_id, method, payload, left, *rest)

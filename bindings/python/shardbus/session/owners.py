@@ -20,7 +20,7 @@ from .held import Held
 from .lane import Fence, Lane, Step
 from .partitions import Family
 from .routing import Entry
-from .session import Settings
+from .settings import Settings
 from .split_route import SplitRoute
 from .tell_ledger import refuse
 from .ways import Way, WayEvents, Ways
@@ -264,7 +264,7 @@ class Owners(WayEvents):
             # Waiting for one owner's greeting would hold up the whole family.
             if way is None or not way.is_open:
                 way = used or self._home()
-            if way is None:
+            if way is None or (used is not None and used.drained):
                 break
             if used is None or used is way:
                 split.ways[shard] = way
@@ -284,7 +284,7 @@ class Owners(WayEvents):
         fence = routing.fence(lane.type, lane.number, split.fence, self.settings.sender, Entry())
         for way, behind in list(split.awaited.items()):
             session = way.session
-            if session.flushed >= behind:
+            if not way.drained and session.flushed >= behind:
                 session.answer_free(fence, now)
                 split.awaited[way] = session.flushed + session.waiting
                 self.counters["fences_sent"] += 1
@@ -299,12 +299,26 @@ class Owners(WayEvents):
 
     def way_closed(self, way: Way, unsent: list, was_open: bool) -> None:
         self.counters["ways_lost"] += was_open
+        self.way_released(way)
+        self._put_back(unsent)
+
+    def way_drained(self, way: Way, unsent: list) -> None:
+        for lane in list(self._open_fences):
+            if lane.way is way:  # FIN takes the place of its fence
+                lane.fence = None
+                del self._open_fences[lane]
+        self._put_back(unsent)
+
+    def way_released(self, way: Way) -> None:
         for lane in self._lanes.values():
             if lane.split is not None:
                 lane.split.forget(way)
             if lane.way is way:
                 lane.clear()
                 self._open_fences.pop(lane, None)
+        self._wake_all()
+
+    def _put_back(self, unsent: list) -> None:
         for call in reversed(unsent):
             self._held.put_back(self._lane_of(call), call)
         self._wake_all()

@@ -10,19 +10,20 @@ from __future__ import annotations
 import collections
 import logging
 import math
-from typing import NamedTuple, Optional
+from typing import Optional
 
 from .. import wire
-from .answer_backlog import AnswerBacklog
 from ..call import Call
-from .credentials import Credentials
-from ..error_table import (ConfigMismatch, Malformed, NotAuthorised, Overloaded, Stopped, TooLarge,
-                           UnknownOutcome)
-from ..errors import ShardbusError, error_from_code
-from .outbox import FLUSH_BYTES, Free, Outbox
+from .channel import ANSWERS, SILENT_PINGS, Channel
+from .closing import ClosingSession
+from ..error_table import (ConfigMismatch, Malformed, NotAuthorised, NotReady, Overloaded, Stopped,
+                           TooLarge, UnknownOutcome)
+from ..errors import error_from_code
+from .goodbye_0_3 import TimedGoodbye
+from .outbox import Free
 from .paused_targets import PausedTargets
-from .rejections import RECONNECT_PAUSE, Rejections
-from ..replies import decode_error
+from .rejections import Rejections
+from .settings import Settings, hello
 from ..wire import Kind
 
 LOG = logging.getLogger("shardbus")
@@ -30,39 +31,13 @@ LOG = logging.getLogger("shardbus")
 HELLO_INTERVAL = 1.0
 HELLO_PATIENCE = 3.0
 REJECTED_PAUSE = 5.0  # where the node does not say when trying again makes sense
-LEAVE_PATIENCE = 2.0  # seconds in which a node that said goodbye answers what it has
-SILENT_PINGS = 4
 LEASE_PINGS = 4  # so often within a worker's lease the node is asked to renew it
-MAX_WAITING_BYTES = 256 << 20
-# Envelopes that are read before their results are sent. With more, all asks in flight travel as one
-# group, and client, worker and database take turns instead of working at the same time.
-SLICE = 64
 
 # What the handler gets.
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
                        Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT,
                        Kind.PART_ACK, Kind.CLOCK})
-ANSWERS = frozenset({Kind.REPLY, Kind.ERROR})
-
-
-class Settings(NamedTuple):
-    role: str  # "client" or "worker"
-    sender: int
-    name: str = ""
-    cluster: str = ""
-    types: tuple = ()  # of (name, shard_count)
-    credit: tuple = (0, 0)
-    max_batch: int = SLICE
-    max_waiting: int = 4096  # messages without credit or session
-    addresses: tuple = ()  # of nodes, tried in turn
-    first: int = 0  # where in `addresses` to begin; taken modulo their number
-    table: bool = False  # whether we want to know the owners of shards
-    behaviours: Optional[dict] = None  # by type name
-    needs: tuple = ()  # of (feature, the settings that rule out a node without it)
-    max_waiting_bytes: int = MAX_WAITING_BYTES  # payloads of the calls among `max_waiting`
-    credentials: Optional[Credentials] = None
-    process: Optional[dict] = None  # what a worker says about itself (WORKERS.md)
 
 
 class Handler:
@@ -73,6 +48,9 @@ class Handler:
 
     def session_lost(self) -> None:
         """The session is over, and with it everything that the node gave us."""
+
+    def session_drained(self, closing: ClosingSession) -> None:
+        """The node takes nothing more. What was sent on the session now belongs to `closing`."""
 
     def session_refused(self) -> None:
         """An attempt to begin a session failed; the next one is at `rebuild_at`."""
@@ -93,48 +71,25 @@ class Handler:
         """`Session.answers` is no longer full. The session must not be called from here."""
 
 
-class Session:
+class Session(Channel):
+    """Sends calls in order, to one node after another. A drained session goes on in `closing`."""
+
     def __init__(self, settings: Settings, handler: Optional[Handler] = None):
-        self.settings = settings
+        super().__init__(settings, collections.Counter(), lambda: self.handler.answers_drained())
         self.handler = handler or Handler()
-        self.state = "closed"  # closed, greeting, open, stopped
-        self.welcome: Optional[wire.Welcome] = None
         self.payload_limit = wire.PAYLOAD_BYTES
-        self.rejection: Optional[ShardbusError] = None
-        self.rebuild_at: Optional[float] = 0.0
-        self.address = ""  # of the node that this is, or will be, a session with
+        self.rebuild_at = 0.0
+        self.closing: tuple = ()  # replaced as a whole: other threads read it
         self._more_records = False  # the address has some that were not tried yet
         self._rejections = Rejections(settings.addresses)
-        self.counters: collections.Counter = collections.Counter()
-        self.answers = AnswerBacklog(lambda: self.handler.answers_drained())
         self.paused = PausedTargets()
-        self.outbox = Outbox(self.answers, self.counters, lambda: self.peer)
-        self._asks, self._tells, self._out = self.outbox.asks, self.outbox.tells, self.outbox.ready
-        self._leaves_at: Optional[float] = None  # the node said goodbye: until then for answers
-        self._only_confirming = False  # after that goodbye, nothing but tells is outstanding
+        self._goodbye: Optional[TimedGoodbye] = None
         self._giving_back = False
         # Of a worker: until then nobody else has its entities, should the node stand still.
         self.lease_until = math.inf
-        # Those without an answer, as (time, tells sent before it, bytes overdrawn before it).
-        self._pings: collections.deque = collections.deque()
         self._hello_at = self._patience_ends = 0.0
-        self._heard_at = self._sent_at = self._pinged_at = self._ticked_at = 0.0
 
     # --- from the application ---
-
-    @property
-    def peer(self) -> str:
-        """Gives the name and address of the node, for people."""
-        name = self.welcome.node.name if self.welcome else "no node"
-        return f"{name} ({self.address})" if self.address else name
-
-    @property
-    def waiting(self) -> int:
-        return len(self.outbox.waiting)
-
-    @property
-    def waiting_bytes(self) -> int:
-        return self.outbox.tell_bytes + self._asks.unsent_bytes
 
     @property
     def flushed(self) -> int:
@@ -153,8 +108,21 @@ class Session:
 
     @property
     def sessions(self) -> tuple:
-        """Gives the sessions that need a socket: this one."""
-        return (self,)
+        """Gives the sessions that need a socket."""
+        return (self, *self.closing)
+
+    @property
+    def moving(self) -> bool:
+        """True from a DRAIN until the next session begins."""
+        return self._rejections.moving
+
+    @property
+    def wants_node(self) -> bool:
+        """A stopping worker connects again only for what a DRAIN has kept it from sending."""
+        return not self._giving_back or (self.moving and bool(self.outbox.waiting))
+
+    def begin_move(self) -> None:
+        self._rejections.begin_move()
 
     def call(self, call: Call, now: float, accepted: bool = False) -> None:
         """Sends a tell or an ask as soon as session and credit allow it, in the order of calls.
@@ -173,22 +141,21 @@ class Session:
 
     def send_run(self, source: collections.deque, now: float) -> int:
         """Takes the calls at the head of `source` that can go at once; see Outbox.send_run."""
-        sending = self.state == "open" and self._leaves_at is None
+        sending = self.state == "open" and self._goodbye is None
         return self.outbox.send_run(source, now, self.welcome) if sending else 0
 
     def answer(self, envelope: bytes, now: float) -> None:
         """Sends a reply or an error of a worker. Never refused: the node asked for it."""
-        if self.state == "open" and not self.outbox.add_answer(envelope):
+        if self.state == "open":
+            if not self.outbox.add_answer(envelope):
+                self.flush(now)
+        elif self.moving and self.state != "stopped" and type(envelope) is not Free:
+            self.outbox.queue_answer(envelope)
             self.flush(now)
 
     def answer_free(self, envelope: bytes, now: float) -> None:
         """Sends what needs no credit, but not before what was handed over before."""
         self.answer(Free(envelope), now)
-
-    def send(self, envelope: bytes) -> None:
-        """Sends what needs no credit; ignored without a session."""
-        if self.state == "open":
-            self._out.append(envelope)
 
     def leased(self, now: float) -> bool:
         """Whether a worker may begin a handler. Any thread may ask."""
@@ -199,7 +166,8 @@ class Session:
         self._giving_back = self.paused.leaving = True
         self.paused.version += 1
         self.send(wire.envelope(Kind.OFFER, []))
-        return self.state == "open"
+        # The next node may already have the HELLO, and then gives us entities.
+        return self.state == "open" or (self.state == "greeting" and self.moving)
 
     def take_back(self) -> list:
         """Gives the calls that were not sent, in order, and forgets them."""
@@ -213,6 +181,11 @@ class Session:
         """Says goodbye; every ask that is still open ends."""
         self.send(wire.envelope(Kind.GOODBYE))
         self.state = "stopped"
+        for closing in self.closing:
+            closing.stop()
+        if replies := sum(type(item) is bytes for item in self.outbox.waiting):
+            self.counters["replies_dropped"] += replies
+            LOG.warning("the worker stopped with %d unsent replies; give it more time", replies)
         self._asks.fail_all(self._asks.sent, UnknownOutcome, "stopped")
         self._asks.fail_all(self._asks.unsent, Stopped, "")
         self.take_back()  # the link's ledger reports the tells
@@ -234,7 +207,7 @@ class Session:
             self._lose("the connection broke")
             self._close(now)
         elif self.state == "greeting":
-            self._close(now + RECONNECT_PAUSE)
+            self._attempt_failed(now)
 
     def authentication_failed(self, reason: str, now: float) -> None:
         pause_ms = int(self._rejections.key_pause * 1000)
@@ -249,67 +222,23 @@ class Session:
             self._watch(now, slept)
             self._leave_if_done(now)
         self._asks.expire(now, self.rejection)
+        for closing in self.closing:
+            closing.tick(now)
 
     def next_deadline(self) -> Optional[float]:
-        expiry = self._asks.next_deadline()
-        times = [] if expiry is None else [expiry]
-        if self.rebuild_at is not None and self.state != "stopped":
+        times = [super().next_deadline(), *(one.next_deadline() for one in self.closing)]
+        if self.state != "stopped":
             times.append(self.rebuild_at)
         if self.state == "greeting":
             times.append(min(self._hello_at, self._patience_ends))
-        elif self.state == "open" and self.welcome.ping_ms:
-            times.append(self._quiet_since + self.welcome.ping_ms / 1000)
         if self.state == "open" and self.welcome.worker_lease_ms:
             times.append(self._pinged_at + self._lease / LEASE_PINGS)
-        if self.state == "open" and self._leaves_at is not None:
-            times.append(self._leaves_at)
-        return min(times, default=None)
-
-    def confirm_tells(self, now: float) -> None:
-        """Sends a PING whose PONG confirms the tells before it; one per round trip at most."""
-        if not self._pings and (self._tells.unconfirmed or self.answers.needs_confirmation):
-            self.ping(now)
-
-    @property
-    def owes_word(self) -> bool:
-        return self.state == "open" and bool(self._pings)
-
-    def responsive(self, now: float) -> bool:
-        """True if the node is being pinged and has answered every PING. Any thread may ask."""
-        welcome = self.welcome
-        return (self.state == "open" and welcome is not None and not self._pings
-                and now - self._heard_at < SILENT_PINGS * welcome.ping_ms / 1000)
-
-    def take_frames(self) -> list:
-        """Gives what is to be sent, in frames as large as the node takes them."""
-        batch = self.welcome.batch if self.state == "open" and self.welcome else 1
-        frames = self.outbox.take_frames(
-            batch, self.welcome.frame_bytes if self.welcome else FLUSH_BYTES)
-        if frames:
-            self._sent_at = self._ticked_at  # the driver ticks before it sends
-        return frames
+        if self.state == "open" and self._goodbye is not None:
+            times.append(self._goodbye.ends_at)
+        return min((time for time in times if time is not None), default=None)
 
     def receive(self, parts: list, now: float) -> int:
-        """Takes one ZeroMQ message, and returns how many plain replies or invokes it had."""
-        self._heard_at, count = now, 0
-        if len(parts) == 2 and not parts[0]:
-            parts = parts[1:]
-        if len(parts) != 1:
-            self.counters["bad_frame"] += 1
-            return 0
-        # A worker needs each reply's envelope, for its credit.
-        is_client = self.settings.role == "client"
-        for item in wire.read_frame(parts[0], runs=is_client, invokes=not is_client):
-            count += len(item) if isinstance(item, list) else 0
-            if type(item) is list:
-                self._take_replies(item)
-            elif type(item) is wire.Invokes:
-                if self.state == "open":
-                    self.handler.invoked(item)
-            elif isinstance(item, wire.Bad):
-                self._refuse(item)
-            else:
-                self._take(item, now)
+        count = super().receive(parts, now)
         self._leave_if_done(now)
         return count
 
@@ -318,7 +247,7 @@ class Session:
     def _greet(self, now: float) -> None:
         self.state = "greeting"
         self.welcome, self.payload_limit = None, wire.PAYLOAD_BYTES
-        self._leaves_at, self._only_confirming = None, False
+        self._goodbye = None
         self._out.clear()
         self._patience_ends = now + HELLO_PATIENCE
         self._hello_at = now
@@ -327,31 +256,18 @@ class Session:
     def _keep_greeting(self, now: float) -> None:
         if now >= self._patience_ends:
             self.counters["no_welcome"] += 1
-            self._close(now + RECONNECT_PAUSE)
+            self._attempt_failed(now)
         elif now >= self._hello_at:
             self._hello_at = now + HELLO_INTERVAL
             self._out.append(self._hello())
 
+    def _attempt_failed(self, now: float) -> None:
+        self._close(now + self._rejections.short_pause(self._more_records))
+
     def _hello(self) -> bytes:
-        own = self.settings
-        fields: dict = {"version": [1, 0], "role": own.role, "cluster": own.cluster,
-                        "sender": own.sender, "name": own.name, "max_batch": own.max_batch,
-                        "features": [wire.LIFECYCLE, wire.DURABLE, wire.CALLS, wire.ENQUEUE]}
-        if own.behaviours:
-            fields["behaviours"] = own.behaviours
-        if own.process:
-            fields["process"] = own.process
-        if own.table:
-            fields["table"] = True
-            fields["features"].append(wire.MAPS)
-        if own.role == "worker":
-            fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS,
-                                   wire.CLOCK, wire.SLOTS)
-            if dict(own.needs).get(wire.VIEWS):
-                fields["features"].append(wire.VIEWS)
-            fields["types"] = [list(hosted) for hosted in own.types]
-            fields["credit"] = list(own.credit)
-        return wire.envelope(Kind.HELLO, fields)
+        # A stopping worker connects only to deliver what it has left.
+        return hello(self.settings._replace(types=(), behaviours=None) if self._giving_back
+                     else self.settings)
 
     def _take_welcome(self, welcome: wire.Welcome, now: float) -> None:
         if self.state == "open" and self.welcome.session == welcome.session:
@@ -375,6 +291,8 @@ class Session:
         self.outbox.may_withdraw = welcome.calls
         self.outbox.session_opened(welcome.credit)
         self.handler.session_opened()
+        if self._giving_back:
+            self.give_back()
         self.flush(now)
 
     def _decline(self, welcome: wire.Welcome, feature: str, settings: str, now: float) -> None:
@@ -389,8 +307,12 @@ class Session:
         if self.state != "greeting":
             return
         self.rejection = error_from_code(refusal.code, refusal.text)
-        pause, what_next = RECONNECT_PAUSE, "going on with its next record"
-        if not self._more_records:
+        if self.moving and refusal.code == NotReady.code:  # to be expected during a restart
+            self._attempt_failed(now)
+            return
+        if self._more_records:
+            pause, what_next = self._rejections.short_pause(True), "going on with its next record"
+        else:
             pause, what_next = self._rejections.add(self.address, self.rejection.retry == "no",
                                                     refusal.retry_after_ms / 1000 or REJECTED_PAUSE,
                                                     refusal.code == NotAuthorised.code)
@@ -402,7 +324,7 @@ class Session:
     def _close(self, rebuild_at: float) -> None:
         refused = self.state == "greeting"
         self.state = "closed"
-        self.rebuild_at = None if self._giving_back else rebuild_at
+        self.rebuild_at = rebuild_at if self.wants_node else None
         self._out.clear()
         if refused:
             self.handler.session_refused()
@@ -423,69 +345,57 @@ class Session:
             LOG.warning("%s ended the session: %s", self.peer, NotAuthorised(refusal.text))
         self._warn_if_paused(now)
         self._lose(str(error_from_code(refusal.code, refusal.text)))
-        if self._giving_back or self._leaves_at is not None:
+        if self._giving_back or self._goodbye is not None:
             self._close(now)
         else:
             self._greet(now)
 
+    def _take_drain(self, now: float) -> None:
+        if self.state != "open" or not self.welcome.close:
+            return
+        LOG.info("%s closes the session; moving to the next node", self.peer)
+        closing = ClosingSession(self, self._closing_changed,
+                                 self.handler.given_back if self._giving_back else None)
+        self.closing += (closing,)
+        self.outbox.holds_calls = True
+        self.paused.replace(())
+        self.begin_move()
+        self._close(now)
+        self.handler.session_drained(closing)
+
+    def _closing_changed(self, now: float) -> None:
+        self.closing = tuple(one for one in self.closing if one.state == "open")
+        self.outbox.holds_calls = any(one.holds_calls for one in self.closing)
+        self.flush(now)
+
     def _take_goodbye(self, lost_states: dict, now: float) -> None:
-        """The node is about to stop: what was sent is still answered, the rest goes elsewhere."""
         if self._giving_back:
             self.handler.given_back(lost_states)
-            return
-        if self.state == "open" and self._leaves_at is None:
-            self._leaves_at = now + LEAVE_PATIENCE
+        elif self.state == "open" and self.welcome.close:
+            self._lose("the node said goodbye")
+            self._close(now)
+        elif self.state == "open" and self._goodbye is None:
+            self._goodbye = TimedGoodbye(self, now)
             self._leave_if_done(now)
 
     def _leave_if_done(self, now: float) -> None:
-        if self._leaves_at is None or self.state != "open":
-            return
-        # A watch continues at the next node, so calls need not wait for its answer.
-        if now < self._leaves_at and any(call.type != wire.WATCH_TYPE
-                                         for call, _ in reversed(self._asks.sent.values())):
-            return
-        if now < self._leaves_at and self._tells.unconfirmed:  # closing could discard them
-            self._only_confirming = True
-            self.confirm_tells(now)
-        else:
+        if self._goodbye is not None and self.state == "open" and self._goodbye.advance(now):
             self._lose("the node said goodbye")
-            self._close(now + RECONNECT_PAUSE)
+            self._close(now + self._rejections.short_pause())
 
-    @property
-    def _lease(self) -> float:
-        return self.welcome.worker_lease_ms / 1000 if self.welcome else 0.0
-
-    def ping(self, now: float) -> None:
-        """Asks the node for an answer that comes once it has read all that was sent."""
-        if self.state == "open":
-            self._pinged_at = now
-            self._pings.append((now, self._tells.total, self.answers.overdrawn))
-            self.send(wire.envelope(Kind.PING))
-
-    def _take_pong(self) -> None:
-        sent, tells, overdrawn = self._pings.popleft() if self._pings else (None, 0, 0)
-        self._tells.confirm(tells)
-        self.answers.confirm(overdrawn)
-        if sent is not None and self._lease:
-            self.lease_until = sent + self._lease
+    def _renew_lease(self, pinged_at: Optional[float]) -> None:
+        if pinged_at is not None and self._lease:
+            self.lease_until = pinged_at + self._lease
             self.handler.lease_renewed()
 
     def _watch(self, now: float, slept: float) -> None:
         if self._lease and now - self._pinged_at >= self._lease / LEASE_PINGS:
             self.ping(now)
-        interval = self.welcome.ping_ms / 1000
-        if not interval:
-            return
-        if slept > 2 * interval:
-            self._heard_at = now  # it was us who did not listen
+        if slept > 2 * self._interval:
             self._warn_if_paused(now)
-        silence = now - self._heard_at
-        # A node that is paused for less than the lease keeps its shards, so keep their entities.
-        if silence >= max(SILENT_PINGS * interval, self._lease):
+        if not self._keep_alive(now, slept):
             self._lose("the node is silent")
             self._close(now)
-        elif now - self._quiet_since >= interval:
-            self.ping(now)
 
     def _warn_if_paused(self, now: float) -> None:
         """Only the worker can tell its own standstill from a fault of the network."""
@@ -499,14 +409,6 @@ class Session:
                         "long, raise Worker(max_pause=...) or --max-pause",
                         now - self._sent_at, self.peer, allowed)
 
-    @property
-    def _quiet_since(self) -> float:
-        """Since when one side has said nothing and we have not asked.
-
-        Our own silence counts: tables may come all the time from a node that hears nothing of us.
-        """
-        return max(min(self._heard_at, self._sent_at), self._pinged_at)
-
     # --- what is received ---
 
     def _take(self, envelope: wire.Envelope, now: float) -> None:
@@ -518,11 +420,13 @@ class Session:
         elif kind is Kind.PRESSURE and self.settings.role == "worker":
             self.paused.replace(value if self.state == "open" else ())
         elif kind in ANSWERS:
+            if self.settings.role == "worker" and self.state == "open":
+                self.handler.received(envelope)  # for its credit
             self._take_answer(envelope)
         elif kind == Kind.PING:
             self.send(wire.envelope(Kind.PONG))
         elif kind == Kind.PONG:
-            self._take_pong()
+            self._renew_lease(self._take_pong())
         elif kind == Kind.WELCOME:
             self._take_welcome(value, now)
         elif kind == Kind.REJECT:
@@ -531,55 +435,28 @@ class Session:
             self._take_no_session(value, now)
         elif kind == Kind.GOODBYE:
             self._take_goodbye(value or {}, now)
+        elif kind == Kind.DRAIN:
+            self._take_drain(now)
         elif kind == Kind.CREDIT:
             self.outbox.grant(value)
             self.flush(now)
 
-    def _take_answer(self, envelope: wire.Envelope) -> None:
-        correlation, code, text, payload, _, _ = answer = envelope.value
-        if self.settings.role == "worker" and self.state == "open":
-            self.handler.received(envelope)  # for its credit
-        ask, tells_before = self._asks.pop(correlation)
-        if ask is None:
-            self.counters["refusals" if correlation is None else "late_answers"] += 1
-            if correlation is None and code and not self._tells.deny(answer):
-                LOG.warning("the node refused something: %s", error_from_code(code, text))
-            return
-        self._tells.confirm(tells_before)
-        if code:
-            ask.done(None, decode_error(answer, ask.type, self.welcome))
-        else:
-            ask.done(payload, None)
+    def _take_invokes(self, invokes: wire.Invokes) -> None:
+        if self.state == "open":
+            self.handler.invoked(invokes)
 
-    def _take_replies(self, replies: list) -> None:
-        pop, confirmed = self._asks.sent.pop, 0
-        for _, _, correlation, payload in replies:
-            ask, tells_before = pop(correlation, (None, 0))
-            if tells_before > confirmed:
-                confirmed = tells_before
-                self._tells.confirm(confirmed)
-            if ask is None:
-                self.counters["late_answers"] += 1
-            else:
-                ask.done(payload, None)
-
-    def _refuse(self, item: wire.Bad) -> None:
-        self.counters[item.error] += 1
-        correlation = item.correlation
-        if self._asks.fail(correlation, UnknownOutcome("an unreadable answer")):
-            return
-        if correlation is not None and self.settings.role == "worker":
+    def _refuse(self, item: wire.Bad) -> bool:
+        was_answer = super()._refuse(item)
+        if not was_answer and item.correlation is not None and self.settings.role == "worker":
             code = TooLarge.code if item.error == "too_large" else Malformed.code
-            self.outbox.queue_answer(wire.error(correlation, code))
+            self.outbox.queue_answer(wire.error(item.correlation, code))
+        return was_answer
 
     # --- what is sent ---
 
     def flush(self, now: float) -> None:
-        # With a table the routes say what still goes through this node, and in which order; a
-        # worker has answers to give.
-        own = self.settings
-        if self._leaves_at is not None and (
-                self._only_confirming or own.role == "client" and not own.table):
-            return
         if self.state == "open":
-            self.outbox.flush(now, self.welcome)
+            if self._goodbye is None or self._goodbye.may_send:
+                self.outbox.flush(now, self.welcome)
+        elif self.state == "closed" and self.rebuild_at is None and self.wants_node:
+            self.rebuild_at = now

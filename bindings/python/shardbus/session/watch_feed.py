@@ -93,4 +93,8 @@ class WatchFeed:
         elif isinstance(error, NoSuchType) or not transient:
             listener.ended(error)
         elif listener.interrupted():
-            self.link.watches.add_after_pause(self, listener, advised_pause(error))
+            outbox = self._handle.outbox
+            if outbox is not None and outbox.is_closing:  # the next ask goes to another node
+                self.request(listener)
+            else:
+                self.link.watches.add_after_pause(self, listener, advised_pause(error))

@@ -10,7 +10,9 @@ from typing import Optional
 
 from .. import wire
 from ..errors import ShardbusError
-from .session import Handler, Session, Settings
+from .closing import ClosingSession
+from .session import Handler, Session
+from .settings import Settings
 
 LOG = logging.getLogger("shardbus")
 
@@ -26,6 +28,12 @@ class WayEvents:
     def way_closed(self, way: Way, unsent: list, was_open: bool) -> None:
         """What went along it is lost, `unsent` apart; or it could not be opened."""
 
+    def way_drained(self, way: Way, unsent: list) -> None:
+        """Nothing more may go along it, nor overtake what did, until `way_released`."""
+
+    def way_released(self, way: Way) -> None:
+        """Nothing is under way along the drained way any more."""
+
     def all_ways_lost(self) -> None:
         """No session is left: the client begins anew."""
 
@@ -40,6 +48,7 @@ class Way(Handler):
         self.key = key  # None: whoever answers first
         self.is_open = False
         self.opening = True  # for the first time: worth waiting for
+        self.drained = False  # and not yet released
         self._ways = ways
         self._addresses = addresses
         self._retry_at = 0.0
@@ -54,7 +63,7 @@ class Way(Handler):
         return self._addresses[0]
 
     def retry(self, now: float) -> None:
-        if self.session is None and now >= self._retry_at:
+        if self.session is None and not self.drained and now >= self._retry_at:
             self._begin()
 
     def drop(self) -> None:
@@ -66,7 +75,9 @@ class Way(Handler):
         self._ways.list_sessions()
 
     def _begin(self) -> None:
-        self.session = Session(self._ways.settings._replace(addresses=self._addresses), self)
+        settings = self._ways.settings
+        self.session = Session(settings._replace(addresses=self._addresses,
+                                                 other_addresses=settings.addresses), self)
         self._ways.list_sessions()
 
     # --- from the session ---
@@ -83,6 +94,14 @@ class Way(Handler):
         self.drop()
         self._retry_at = 0.0
         self._ways.lost(self, unsent)
+
+    def session_drained(self, closing: ClosingSession) -> None:
+        unsent, self.drained = self.session.take_back(), True
+        self.drop()
+        self._ways.drained(self, closing, unsent)
+
+    def released(self, now: float) -> None:
+        self.drained, self._retry_at = False, now + RETRY_PAUSE
 
     def session_refused(self) -> None:
         if self.key is None:
@@ -107,6 +126,7 @@ class Ways:
         self._fronts: dict = {}  # node key -> address
         self._by_key: dict = {}
         self._open: list = []  # the oldest first
+        self._closing: list = []  # sessions
         self._first: Optional[Way] = None
         self._begin(settings.addresses)
 
@@ -141,7 +161,7 @@ class Ways:
         """Takes the nodes of a table."""
         self._fronts = dict(fronts)
         for key, way in list(self._by_key.items()):
-            if not way.is_open and key not in fronts:
+            if not way.is_open and not way.drained and key not in fronts:
                 self._remove(way)
                 self.events.way_closed(way, [], False)
 
@@ -153,7 +173,8 @@ class Ways:
 
     def list_sessions(self) -> None:
         ways = dict.fromkeys((self._first, *self._by_key.values()))
-        self.sessions = tuple(way.session for way in ways if way is not None and way.session)
+        self.sessions = (*(way.session for way in ways if way is not None and way.session),
+                         *self._closing)
 
     def opened(self, way: Way, key: int) -> None:
         self._open.append(way)
@@ -173,19 +194,46 @@ class Ways:
         if not self._open:
             self._begin_anew()
 
+    def drained(self, way: Way, closing: ClosingSession, unsent: list) -> None:
+        self._open.remove(way)
+        self._closing.append(closing)
+        closing.changed = lambda now: self._release(way, closing, now)
+        self.list_sessions()
+        self.events.way_drained(way, unsent)
+        if not self._open:
+            self._begin_anew(after=closing.address)
+            self._first.session.begin_move()
+
+    def _release(self, way: Way, closing: ClosingSession, now: float) -> None:
+        closing.changed = lambda _: self._drop_closed()  # the way may get another session
+        self._drop_closed()
+        way.released(now)
+        self.events.way_released(way)
+        self._forget_if_idle()
+
+    def _drop_closed(self) -> None:
+        self._closing = [one for one in self._closing if one.state == "open"]
+        self.list_sessions()
+
+    def _forget_if_idle(self) -> None:
+        if not self._open and not any(one.holds_calls for one in self._closing):
+            self._fronts.clear()
+            self.events.all_ways_lost()
+
     def _begin(self, addresses: tuple) -> None:
         self._first = Way(self, None, addresses)
         self.list_sessions()
 
-    def _begin_anew(self) -> None:
+    def _begin_anew(self, after: str = "") -> None:
         for way in list(self._by_key.values()):
             self._remove(way)
         more = (front for front in self._fronts.values() if front)
         addresses = tuple(dict.fromkeys((*self.settings.addresses, *more)))
-        self._fronts.clear()
+        start = addresses.index(after) + 1 if after in addresses else 0
+        addresses = addresses[start:] + addresses[:start]
         LOG.info("no session is left; trying %s", ", ".join(addresses))
         self._begin(addresses)
-        self.events.all_ways_lost()
+        self._forget_if_idle()
 
     def _remove(self, way: Way) -> None:
         del self._by_key[way.key]

@@ -9,6 +9,7 @@ from .kinds import (
     ADDRESS_BYTES,
     CALLS,
     CAUSE_BYTES,
+    CLOSE,
     DETAILS_BYTES,
     DURABLE,
     ENQUEUE,
@@ -102,6 +103,7 @@ class Welcome(NamedTuple):
     maps: bool = False
     slots: bool = False
     enqueue: bool = False
+    close: bool = False
 
 
 class Refusal(NamedTuple):
@@ -239,7 +241,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
           for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS, MAPS, SLOTS,
-                       ENQUEUE)))
+                       ENQUEUE, CLOSE)))
 
 
 def _refuse_zero() -> int:

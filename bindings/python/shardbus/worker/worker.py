@@ -31,7 +31,8 @@ from .executor import Executor
 from ..session.link import Link, green_threads
 from .placement import Placement, RebalancePolicy, joined_roles
 from ..concurrency.pool import Pool
-from ..session.session import Session, Settings
+from ..session.session import Session
+from ..session.settings import Settings
 from .stop_report import EXIT_CODE, StopReport, UncleanStop
 from ..stored_messages import Redelivery
 from ..values.hints import classes_in
@@ -178,17 +179,11 @@ class Worker(Caller):
             behaviours={key: declaration.behaviour_of(kind) for key, kind in self._classes.items()})
         handler_loop = loop or HandlerLoop(None)
         self._executor = Executor(self._threads, handler_loop, self.link)
-        self._ask_limits[handler_loop.loop] = AskLimit(self._ask_capacity)
+        self._ask_limits[handler_loop.loop] = AskLimit(lambda: self._protocol.ask_capacity)
         self._protocol = self._session.handler = WorkerProtocol(
             self, self._classes, self._executor, handler_variables(), self._backlog)
         self.link.before_send = self._protocol.turns.flush
         self.link.start()
-
-    def _ask_capacity(self) -> int:
-        welcome = self._session.welcome
-        if welcome and self._session.has_calls:  # such a node excuses 16 windows of long asks
-            return 15 * welcome.credit[0]
-        return welcome.credit[0] // 2 if welcome else 0
 
     # --- from any thread ---
 
@@ -212,6 +207,7 @@ class Worker(Caller):
         It logs and returns what was abandoned or lost, and raises nothing for that.
         """
         if self.link.runs():
+            self.link.allow_stop(timeout)
             parted = blocking.Event()
             self.link.call(lambda: self._protocol.leave(parted))
             if not parted.wait(timeout * FINISH_SHARE):

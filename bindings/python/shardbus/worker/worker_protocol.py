@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from .. import clock, wire
+from ..session.closing import ClosingSession
 from ..session.session import Handler, Session
 from .activation import Activation
 from .binding import EntityClass
@@ -77,6 +78,8 @@ class WorkerProtocol(Handler):
         self._backlog = backlog
         self.credit = Credit(self.session, backlog)
         self.epoch = 0  # changes with the session; output of an older epoch is discarded
+        self._answers_from = 0  # except replies from this epoch on: no session was lost since
+        self.ask_capacity = 0  # at the last node; it holds while the worker moves to the next
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self.leaving = self._node_has_all = False
@@ -96,9 +99,23 @@ class WorkerProtocol(Handler):
         self.epoch = self.session.outbox.epoch
         self.credit = Credit(self.session, self._backlog)
         self.test_time = None
-        self.turns.has_slots = bool(self.session.welcome and self.session.welcome.slots)
+        welcome = self.session.welcome
+        assert welcome is not None
+        self.turns.has_slots = welcome.slots
+        # A node with `calls` excuses 16 windows of long asks.
+        self.ask_capacity = 15 * welcome.credit[0] if welcome.calls else welcome.credit[0] // 2
 
     def session_lost(self) -> None:
+        self._answers_from, self.ask_capacity = self.session.outbox.epoch, 0
+        self._drop_entities()
+
+    def session_drained(self, closing: ClosingSession) -> None:
+        self._drop_entities()
+
+    def session_refused(self) -> None:
+        self.given_back({})
+
+    def _drop_entities(self) -> None:
         self.epoch = self.session.outbox.epoch
         for mode in self._modes:
             mode.session_lost()
@@ -154,9 +171,9 @@ class WorkerProtocol(Handler):
     # --- from entities ---
 
     def post_answer(self, envelope: bytes, epoch: int | None) -> None:
-        """Sends a reply or error, unless the session `epoch` has ended."""
+        """Sends a reply or error, unless the session `epoch` or a later one was lost."""
         def send() -> None:
-            if epoch == self.epoch:
+            if epoch is not None and epoch >= self._answers_from:
                 self.session.answer(envelope, clock.now())
             else:
                 self.answers_dropped(1)
