@@ -266,6 +266,21 @@ void add_calls(Samples& samples) {
   samples.add("clock", encoded(wire::TestClock{1'800'000'000'000, 7}));
 }
 
+void add_close(Samples& samples) {
+  samples.file("close");
+  wire::Hello hello;
+  hello.role = wire::Role::client;
+  hello.lifecycle = hello.close = hello.enqueue = true;
+  hello.addresses = 3;
+  samples.add("hello: close and enqueue", encoded(hello));
+  for (const auto& [name, kind] : {std::pair{"drain", Kind::drain},
+                                   {"fin", Kind::fin},
+                                   {"fin_ack", Kind::fin_ack},
+                                   {"done", Kind::done}}) {
+    samples.add(name, [k = kind](std::string& out) { wire::encode_empty(out, k); });
+  }
+}
+
 void add_transfer(Samples& samples) {
   samples.file("transfer");
   wire::Hello hello;
@@ -343,6 +358,7 @@ std::vector<ValidSample> valid_samples() {
   add_durable(samples);
   add_transfer(samples);
   add_calls(samples);
+  add_close(samples);
   add_pressure(samples);
   return all;
 }
