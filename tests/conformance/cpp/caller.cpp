@@ -122,6 +122,22 @@ Json Caller::load(const Json& command) {
   return {{"seconds", elapsed.count()}};
 }
 
+Json Caller::read(const Json& command) {
+  const std::string name = command.at("name");
+  if (command.at("action") == "next") {
+    const shardbus::Result<Record> record = watches_.get(name)->next();
+    if (!record) return result_of(record.error());
+    const Json item = {record->total, record->at.time_since_epoch().count()};
+    return {{"items", Json::array({item})}};
+  }
+  if (command.at("action") == "watch") {
+    watches_.put(name, entity(command).watch<Record>(command.at("method").get<std::string>(), 100));
+  } else {
+    watches_.take(name)->close();
+  }
+  return Json::object();
+}
+
 shardbus::EntityRef Caller::entity(const Json& command, const std::string& id_suffix) {
   const std::string id = command.contains("id") ? command.at("id").get<std::string>()
                                                 : from_hex(command.at("id_hex").get<std::string>());

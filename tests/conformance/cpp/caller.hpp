@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "labelled.hpp"
@@ -18,11 +19,19 @@ class Caller {
   Json tell(const Json& command);
   Json flush(const Json& command);
   Json load(const Json& command);
+  Json read(const Json& command);
 
  private:
+  struct Record {
+    int total = 0;
+    std::chrono::sys_seconds at;
+    MSGPACK_DEFINE_MAP(total, at)
+  };
+
   shardbus::EntityRef entity(const Json& command, const std::string& id_suffix = {});
 
   Labelled<shardbus::Client> clients_;
+  Labelled<shardbus::Watch<Record>> watches_;
 };
 
 }  // namespace conformance

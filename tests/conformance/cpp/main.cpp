@@ -45,6 +45,7 @@ class Runner {
     if (action == "tell") return caller_.tell(command);
     if (action == "flush") return caller_.flush(command);
     if (action == "load") return caller_.load(command);
+    if (action == "read") return caller_.read(command);
     if (action == "host") return host_.host(command);
     if (action == "stop") return host_.stop(command);
     if (action != "open") throw std::invalid_argument("the C++ runner has no command " + action);

@@ -14,7 +14,7 @@ from model_entity import model_type
 from scripted import gate, scripted_types
 from value_entities import Account, Showcase
 
-CLIENTS, WORKERS, GROUPS = {}, {}, {}
+CLIENTS, WORKERS, GROUPS, WATCHES = {}, {}, {}, {}
 
 
 def payload_of(command):
@@ -100,6 +100,18 @@ async def flush(command, timeout):
     await CLIENTS[command["client"]].flush(timeout)
 
 
+async def read(command, _):
+    name, action = command["name"], command["action"]
+    if action == "next":
+        record = await WATCHES[name].next_async()
+        return {"items": [[record["total"], record["at"].seconds]]}
+    if action == "watch":
+        WATCHES[name] = entity_of(command).watch(command["method"], 100)
+    else:
+        WATCHES.pop(name).close()
+    return None
+
+
 async def load(command, timeout):
     entities = [entity_of({**command, "id": f"{command['id']}{index}"})
                 for index in range(command["entities"])]
@@ -148,7 +160,7 @@ async def stop(command, timeout):
 
 ACTIONS = {action.__name__: action
            for action in (connect, close, ask, enqueue, begin, cancel, tell, flush, load, bare,
-                          host, stop)}
+                          host, stop, read)}
 ACTIONS["open"] = open_gate
 
 
