@@ -12,9 +12,9 @@ ID, HEADERS = 4, 10  # positions in an envelope
 class Tap(Proxy):
     """Records the envelopes between a node and one client or worker."""
 
-    def __init__(self, node):
+    def __init__(self, node, port=0):
         self.envelopes = []
-        super().__init__(int(node.address.rpartition(":")[2]), edit=self._record)
+        super().__init__(int(node.address.rpartition(":")[2]), port, edit=self._record)
         self.place = {"addresses": [self.address], "timeout_ms": 60000}
 
     def _record(self, body):
