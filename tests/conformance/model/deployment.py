@@ -7,6 +7,7 @@ import threading
 import msgpack
 import shardbus
 from daemons import Daemon
+from ports import free_address
 from processes import PATIENT
 from runners import PATIENCE, Runner, embeds_node
 from waiting import wait_until
@@ -32,10 +33,15 @@ class Deployment(contextlib.ExitStack):
         self.after = threading.Barrier(len(histories), lambda: list(self._moving))
 
     def start(self):
-        flags = (f"--{name}={value}" for name, value in self._place.items())
-        self._node = self.enter_context(Daemon(*flags, "--ping-interval=15s", *PATIENT)).ready()
+        self._nodes = self.enter_context(contextlib.ExitStack())  # they outlive the client
+        self._start_node(free_address())
         self.client = self.enter_context(shardbus.connect(self._node.address, timeout=PATIENCE))
         self._start_runner()
+
+    def _start_node(self, address, *seeds):
+        flags = [f"--{name}={value}" for name, value in self._place.items()]
+        flags += ["--ping-interval=15s", f"--leave-timeout={PATIENCE}s", *PATIENT, *seeds]
+        self._node = self._nodes.enter_context(Daemon(*flags, listen=address)).ready()
 
     def _start_runner(self):
         with open(self._folder / "runner.log", "a") as log:
@@ -60,9 +66,20 @@ class Deployment(contextlib.ExitStack):
         yield
         assert stopped.result(PATIENCE) == {}
 
+    def _restart(self):
+        """Yields once the broker is stopping, since that too ends only when the handlers do."""
+        seeds = [f"--seeds={one['front']}" for one in self._ask_node("members") if not one["self"]]
+        self._node.terminate()
+        self._node.wait_for_log("daemon.signal")
+        yield
+        assert self._node.wait(PATIENCE) == 0, self._node.log()
+        self._start_node(self._node.address, *seeds)
+        if not embeds_node(self._language):
+            wait_until(lambda: self._ask_node("workers")["workers"], "the worker is back")
+
     def _disrupt(self):
-        if next(self._disruptions) == "move":
-            self._moving = self._move()
+        if (disruption := next(self._disruptions)) != "kill":
+            self._moving = self._move() if disruption == "move" else self._restart()
             next(self._moving)
             return
         self.runner.kill()

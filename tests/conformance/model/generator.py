@@ -7,7 +7,7 @@ from .history import DISRUPTIONS, FAILURES, OPTIONS, UNORDERED, Action, History,
 TYPES = 10
 HISTORIES = 50
 ACTION_WEIGHTS = {"ask": 10, "send": 1, "read": 3, "cancel": 2, "repeat": 2, "watch": 1,
-                  "activate": 0.5, "passivate": 2, "release": 2}
+                  "activate": 0.5, "passivate": 2, "release": 2, "enqueue": 2}
 STEP_WEIGHTS = {"change": 5, "emit": 5, "tell": 3, "reminder": 1, "cancel_reminder": 1,
                 "due_reminder": 1, "timer": 1, "task": 2, "wait": 2, "erase": 1, "stop": 0.5}
 CALL_WEIGHTS = {"ask": 5, "send": 1, "read": 3}
@@ -29,7 +29,7 @@ def _step(draw):
 def _script(draw, do):
     if do == "read":
         steps = [Step("wait")] * (draw.random() < 0.2)
-    elif do in ("ask", "send", "cancel", *DISRUPTIONS):
+    elif do in ("ask", "send", "enqueue", "cancel", *DISRUPTIONS):
         steps = [_step(draw) for _ in range(draw.randrange(5))]
     else:
         return ()
@@ -78,6 +78,6 @@ def histories(seed):
     for number in range(HISTORIES):
         options, kinds = types[number % TYPES], []
         for ending in (*([one] for one in disruptions), []):
-            kinds += [_pick(draw, ACTION_WEIGHTS) for _ in range(draw.randrange(7))] + ending
+            kinds += [_pick(draw, ACTION_WEIGHTS) for _ in range(draw.randrange(6))] + ending
         drawn.append(History(options, tuple(_action(draw, options, do) for do in kinds)))
     return [_with_burst(draw, one) if draw.random() < 0.25 else one for one in drawn]

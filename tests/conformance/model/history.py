@@ -8,9 +8,9 @@ OPTIONS = ("events", "snapshots", "map", "view", "random", "on_activate", "on_de
 FAILURES = ("reject", "refuse", "throw")
 STEPS = ("change", "emit", "tell", "reminder", "cancel_reminder", "due_reminder", "timer", "task",
          "wait", "erase", "stop", *FAILURES)
-DISRUPTIONS = ("move", "kill")  # they reach all histories that are played together
+DISRUPTIONS = ("move", "kill", "restart")  # they reach all histories that are played together
 ACTIONS = ("ask", "send", "read", "cancel", "repeat", "watch", "activate", "passivate", "release",
-           "burst", *DISRUPTIONS)
+           "burst", "enqueue", *DISRUPTIONS)
 CALLS = ("ask", "send", "read")  # in the script of a burst, such a step begins the next call
 UNORDERED = ("task", "timer", "due_reminder")  # their effects have no fixed place in a burst
 
@@ -27,7 +27,7 @@ class Step(NamedTuple):
 
 
 class Action(NamedTuple):
-    """A cancel, move or kill happens while its script waits."""
+    """A cancel, move, kill or restart happens while its script waits."""
 
     do: str
     script: tuple = ()
@@ -86,6 +86,12 @@ def is_valid(options, action):
     if kinds.count("wait") > 1 or kinds.count("timer") + kinds.count("due_reminder") > 1:
         return False
     if "wait" not in kinds and (action.do == "cancel" or (kinds and action.do in DISRUPTIONS)):
+        return False
+    if action.do == "restart" and action.has("timer"):
+        return False  # timers end with the last node
+    # Only its wait shows that a stored tell has arrived, and one that fails is delivered again.
+    may_fail = action.has(*FAILURES) or {"erase", "emit"} <= set(kinds)
+    if action.do == "enqueue" and ("wait" not in kinds or may_fail):
         return False
     if "events" not in options:
         return all("emit" not in step for step in action.script)

@@ -85,6 +85,10 @@ class Playback:
         if action.do == "send":
             self._entity.tell(method, payload(self.history.options, action.script, self._id, name))
             answer = self._start("read")
+        elif action.do == "enqueue":
+            message, answer = payload(self.history.options, action.script, self._id, name), None
+            for _ in range(2):  # the repeat must have no effect
+                self._entity.enqueue(method, message, self._deployment.patience, name)
         else:
             self._last = Call(name, method, action, outcome)
             answer = self._start(method, action.script, name)
@@ -93,7 +97,7 @@ class Playback:
                   for read in self._while_waiting(action, gate, answer)]
         if action.do == "send":
             queued.append(answer)
-        elif outcome.answer != INTERRUPTIONS["cancel"]:
+        elif answer and outcome.answer != INTERRUPTIONS["cancel"]:
             self._audit.check_answer(answer, outcome.answer, not ticks)
         for read in queued:  # a tick may run before or after them
             seen = value_of(read.result())
@@ -104,7 +108,7 @@ class Playback:
         self._tasks += [Task(gate, step, isinstance(outcome.answer, str), erasures)
                         for gate, step in steps.items() if step.do == "task"]
 
-    _send = _ask
+    _send = _enqueue = _ask
 
     def _cancel(self, action, name):
         self._ask(action, name, "cancellable")
@@ -118,6 +122,10 @@ class Playback:
             self._meet()
         if action.do == "kill":
             return []
+        if action.do == "restart":  # the only broker takes no calls until it is back
+            self._deployment.runner.call("open", name=gate)
+            self._meet()
+            return [self._start("read")]
         reads = [self._start("read") for _ in range(2)]
         if action.do == "cancel":
             answer.cancel()
@@ -197,6 +205,8 @@ class Playback:
         may_wait = "limit" not in self.history.options or self._deployment.claim(self.type, name)
         if action.script and may_wait:
             self._ask(action, name)
+
+    _restart = _move
 
     def _kill(self, action, name):
         self._move(action, name)
