@@ -49,8 +49,9 @@ ClientPlane::ClientPlane(PlaneSettings settings, ClientPort& port)
     : settings_(std::move(settings)),
       random_(settings_.seed),
       port_(port),
-      sessions_({settings_.cluster, (random_.next() & kMaxWireInteger) | 1U, settings_.smart}, port,
-                *this),
+      sessions_({settings_.cluster, (random_.next() & kMaxWireInteger) | 1U, settings_.smart,
+                 settings_.addresses.size()},
+                port, *this),
       asks_(settings_.pending_asks),
       callbacks_(port) {}
 
@@ -426,7 +427,7 @@ void ClientPlane::learn(Type& type, std::uint32_t index, const TableEntry& entry
   const Generation known = route.generation();
   const bool other_side = known.term == rebuilt && known.claimant != table.table.version.claimant;
   if (entry.generation < known && (known.term < rebuilt || other_side)) {
-    const bool carries = route.via() == owner && sessions_.ready(owner);  // its end tells enough
+    const bool carries = route.via() == owner && sessions_.carries(owner);  // its end tells enough
     if (!lists_node(table, owner) && !carries) {
       act(type, index, route.on_dead(owner));
       if (other_side) route.forget_owner();
@@ -457,7 +458,7 @@ void ClientPlane::learn_map(Type& type, const TypeTable& rows) {
     Shard& shard = type.shards[cut.root.value];
     if (shard.split != nullptr) continue;
     const NodeKey via = shard.route.via();
-    const bool used = shard.route.used() && sessions_.ready(via);
+    const bool used = shard.route.used() && sessions_.carries(via);
     shard.split = std::make_unique<SplitRoute>(cut.root, used ? via : kNoNode);
     (void)shard.route.on_way_lost(via);
   }
@@ -571,8 +572,13 @@ void ClientPlane::on_session_ready(NodeKey node) {
 
 void ClientPlane::on_session_broken(NodeKey node, const std::vector<std::string>& unsent) {
   put_back(unsent);
-  std::erase_if(used_home_, [node](const auto& used) { return used.second == node; });
   fail_target(node, Errc::unknown_outcome, "the session with the owner's node broke");
+  anew_ = anew_ || !sessions_.any_ready();
+  on_session_released(node);
+}
+
+void ClientPlane::on_session_released(NodeKey node) {
+  std::erase_if(used_home_, [node](const auto& used) { return used.second == node; });
   for (Type& type : types_) {
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
       act(type, i, type.shards[i].route.on_way_lost(node));
@@ -581,7 +587,6 @@ void ClientPlane::on_session_broken(NodeKey node, const std::vector<std::string>
       if (!type.shards[i].held.empty()) release(type, i);
     }
   }
-  anew_ = anew_ || !sessions_.any_ready();
   if (usable()) send_lobby();
 }
 
@@ -664,7 +669,8 @@ void ClientPlane::tick() {
     callbacks_.run(std::move(ask.origin.callback), {sent ? Errc::timeout : Errc::expired, {}, {}});
   });
   check_fences();
-  if (held_total_ == 0) return;
+  if (sessions_.any_closing()) closing_until_ = now_;
+  if (held_total_ == 0 || now_ - closing_until_ < kTellPatience) return;
   expire(lobby_);
   for (Type& type : types_) {
     for (Shard& shard : type.shards) {

@@ -109,6 +109,8 @@ class ClientPlane final : private SessionEvents {
   void on_session_ready(NodeKey node) override;
   void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) override;
   void on_session_leaving() override;
+  void on_session_draining(const std::vector<std::string>& unsent) override { put_back(unsent); }
+  void on_session_released(NodeKey node) override;
   void on_locked_out() override;
   void on_tells_unconfirmed(std::uint64_t tells) override;
   void on_envelope(NodeKey node, const wire::Envelope& envelope) override;
@@ -177,6 +179,7 @@ class ClientPlane final : private SessionEvents {
   bool stopped_ = false;
   Callbacks callbacks_;
   Time next_tick_{};
+  Time closing_until_{};  // a node that is closing a session is about to be replaced
 };
 
 }  // namespace shardbus::client

@@ -18,7 +18,7 @@ constexpr Duration kConfirm = std::chrono::milliseconds(50);
 
 void ClientSessions::open(const std::string& address) {
   for (const auto& [peer, session] : sessions_) {
-    if (session.address == address) return;
+    if (session.address == address && !session.close.begun()) return;
   }
   const std::uint64_t peer = ++peers_;
   Session& session = sessions_[peer];
@@ -47,7 +47,8 @@ void ClientSessions::doubt_all_but(const std::vector<NodeInfo>& members) {
   KeySet keys;
   for (const NodeInfo& node : members) insert(keys, node.key);
   for (auto& [peer, session] : sessions_) {
-    if (contains(keys, session.node) || !session.ready() || session.doubted > session.heard)
+    if (contains(keys, session.node) || !session.ready() || session.doubted > session.heard ||
+        session.close.begun())
       continue;
     session.doubted = now_;
     ping(session);
@@ -63,11 +64,15 @@ NodeKey ClientSessions::any() const {
   NodeKey best;
   std::uint64_t order = UINT64_MAX;
   for (const auto& [node, session] : by_node_) {
-    if (session->leaving || session->order >= order) continue;
+    if (session->leaving || session->close.released() || session->order >= order) continue;
     order = session->order;
-    best = node;
+    best = session->close.begun() ? kNoNode : node;
   }
   return best;
+}
+
+bool ClientSessions::any_closing() const {
+  return std::ranges::any_of(by_node_, [](const auto& one) { return one.second->close.begun(); });
 }
 
 ClientSessions::Session* ClientSessions::find(std::uint64_t peer) {
@@ -201,13 +206,17 @@ void ClientSessions::pump(Session& session) {
 }
 
 void ClientSessions::greet(Session& session) {
+  if (session.close.begun()) return;  // another session has taken its place
   session.on_hello_sent(now_);
   wire::Hello hello;
   hello.cluster = settings_.cluster;
   hello.role = wire::Role::client;
   hello.sender = settings_.sender;
   hello.max_batch = wire::kBatchMax;
-  hello.lifecycle = hello.calls = true;
+  hello.lifecycle = hello.calls = hello.close = true;
+  const auto reached = static_cast<std::size_t>(
+      std::ranges::count_if(by_node_, [](const auto& one) { return !one.second->close.begun(); }));
+  hello.addresses = static_cast<std::uint32_t>(std::max(settings_.addresses, reached + 1));
   hello.wants_table = hello.maps = settings_.wants_table;
   std::string frame;
   wire::encode(frame, hello);
@@ -265,7 +274,7 @@ void ClientSessions::break_session(Session& session) {
   last_ready_ = nullptr;
   events_.on_session_broken(node, unsent);
   for (auto& [peer, other] : sessions_) {
-    if (!other.ready() || other.node != node) continue;
+    if (!other.ready() || other.node != node || other.close.begun()) continue;
     by_node_[node] = &other;
     return events_.on_session_ready(node);
   }
@@ -356,6 +365,11 @@ void ClientSessions::on_session_envelope(Session& session, const wire::Envelope&
     case wire::Kind::goodbye:
       session.leaving = true;
       return events_.on_session_leaving();
+    case wire::Kind::drain:
+    case wire::Kind::fin_ack:
+    case wire::Kind::done:
+      if (session.ready()) on_close_step(session, envelope.kind);
+      return;
     case wire::Kind::pong:
       return session.receipts.on_pong();
     case wire::Kind::reply:
@@ -367,12 +381,47 @@ void ClientSessions::on_session_envelope(Session& session, const wire::Envelope&
   }
 }
 
+void ClientSessions::on_close_step(Session& session, wire::Kind kind) {
+  const auto signal = [&](wire::Kind answer) {
+    const std::size_t before = session.batch.size();
+    wire::encode_empty(session.batch, answer);
+    take(session, before, answer);
+    flush(session);
+  };
+  if (kind == wire::Kind::drain && session.close.on_drain()) {
+    std::vector<std::string> unsent;
+    for (Waiting& one : std::exchange(session.waiting, {})) {
+      if (wire::is_counted(one.kind)) session.receipts.on_taken_back(one.kind == wire::Kind::tell);
+      unsent.push_back(std::move(one.envelope));
+    }
+    session.close.finish();
+    signal(wire::Kind::fin);
+    open(session.address);  // for the restarted node, or another one behind a load balancer
+    events_.on_session_draining(unsent);
+  } else if (kind == wire::Kind::fin_ack && session.close.on_fin_ack()) {
+    (void)session.receipts.reset();
+    if (find_ready(session.node) == &session) events_.on_session_released(session.node);
+  } else if (kind == wire::Kind::done && session.close.on_done()) {
+    signal(wire::Kind::goodbye);
+    break_session(session);
+  }
+}
+
+void ClientSessions::forget_closed() {
+  closed_ += std::erase_if(sessions_, [this](const auto& entry) {
+    const bool closed = entry.second.close.begun() && !entry.second.ready();
+    if (closed) port_.close(entry.first);
+    return closed;
+  });
+}
+
 void ClientSessions::on_reject(Session& session, const wire::Reject& reject) {
   if (!session.greeting()) return;
   session.trouble = Status(static_cast<Errc>(reject.code), reject.text);
   session.refused = reject.retry_after_ms == 0;
   session.on_reject(now_, milliseconds(reject.retry_after_ms));
-  port_.log(LogLevel::warn, "client.rejected",
+  const bool restarts = session.trouble.code() == Errc::not_ready;
+  port_.log(restarts ? LogLevel::debug : LogLevel::warn, "client.rejected",
             "address=" + session.address + " reason=" + session.trouble.message());
 }
 
@@ -445,6 +494,7 @@ std::vector<std::string> ClientSessions::goodbye() {
 }
 
 void ClientSessions::tick() {
+  forget_closed();
   check_lockout();
   std::vector<std::uint64_t> silent;
   for (auto& [peer, session] : sessions_) {
@@ -470,6 +520,7 @@ Time ClientSessions::next_deadline() const {
   for (const auto& [peer, session] : sessions_) {
     next = std::min(next, session.retry_at(now_));
     if (!session.ready()) {
+      if (session.close.begun()) next = std::min(next, now_);
       const bool refused = session.trouble.code() == Errc::not_authorised;
       if (refused && !locked_out_) next = std::min(next, now_ + kKeySearch / 10);
       continue;

@@ -20,6 +20,7 @@
 #include "base/time.hpp"
 #include "client/batch_hold.hpp"
 #include "client/receipts.hpp"
+#include "core/delivery/close_handshake.hpp"
 #include "core/delivery/outbound_session.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/options.hpp"
@@ -48,6 +49,10 @@ class SessionEvents {
   // for credit or for room, in order; they may go another way.
   virtual void on_session_broken(NodeKey node, const std::vector<std::string>& unsent) = 0;
   virtual void on_session_leaving() = 0;
+  // The session takes no more calls. `unsent` may go another way, like all others, once it has
+  // been released.
+  virtual void on_session_draining(const std::vector<std::string>& unsent) = 0;
+  virtual void on_session_released(NodeKey node) = 0;
   // See ClientSessions::lockout.
   virtual void on_locked_out() = 0;
   // Tells that went out on a session which ended before its node confirmed them.
@@ -59,6 +64,7 @@ struct SessionSettings {
   std::string cluster;
   std::uint64_t sender = 0;
   bool wants_table = true;
+  std::size_t addresses = 0;  // that the user gave
   // Of envelopes without credit, per node.
   std::uint32_t waiting_limit = 65536;
   std::size_t waiting_bytes_limit = 64U << 20;
@@ -78,11 +84,21 @@ class ClientSessions {
   void keep_only(const std::vector<std::string>& addresses);
   // Whoever else has a session here is no member any more: it is gone, unless it answers now.
   void doubt_all_but(const std::vector<NodeInfo>& members);
-  [[nodiscard]] bool ready(NodeKey node) { return find_ready(node) != nullptr; }
+  // It takes calls.
+  [[nodiscard]] bool ready(NodeKey node) {
+    const Session* const session = find_ready(node);
+    return session != nullptr && !session->close.begun();
+  }
+  // Calls that were sent to it may still be on their way.
+  [[nodiscard]] bool carries(NodeKey node) {
+    const Session* const session = find_ready(node);
+    return session != nullptr && !session->close.released();
+  }
+  [[nodiscard]] bool any_closing() const;
   // It has a session, and has not said goodbye.
   [[nodiscard]] bool stays(NodeKey node) {
     const Session* const session = find_ready(node);
-    return session != nullptr && !session->leaving;
+    return session != nullptr && !session->leaving && !session->close.begun();
   }
   // Whether its tables have the partition maps.
   [[nodiscard]] bool sends_maps(NodeKey node) {
@@ -90,7 +106,7 @@ class ClientSessions {
     return session != nullptr && session->maps;
   }
   [[nodiscard]] bool any_ready() const { return !by_node_.empty(); }
-  // Any ready session whose node stays, the oldest first; kNoNode if there is none.
+  // The oldest session whose node stays. kNoNode if there is none, or an older one awaits FIN_ACK.
   [[nodiscard]] NodeKey any() const;
 
   // Errors: unreachable (no session with this node), overloaded (its queue is full), too_large,
@@ -105,6 +121,7 @@ class ClientSessions {
         return Errc::version_mismatch;
       }
     }
+    if (!std::is_same_v<E, wire::Message> && session->close.begun()) return Errc::unreachable;
     const std::size_t before = session->batch.size();
     wire::encode(session->batch, envelope);
     if constexpr (std::is_same_v<E, wire::Message>) {
@@ -176,6 +193,7 @@ class ClientSessions {
     bool calls = false;                            // the feature, from WELCOME
     bool maps = false;                             // likewise
     Receipts receipts;
+    core::SendingEnd close;
     Time doubted{};
     Time down_since{};
     Status trouble;
@@ -210,6 +228,8 @@ class ClientSessions {
   void break_session(Session& session);
   std::vector<std::string> take_unsent(Session& session);
   void on_session_envelope(Session& session, const wire::Envelope& envelope);
+  void on_close_step(Session& session, wire::Kind kind);
+  void forget_closed();
   void on_welcome(Session& session, const wire::Welcome& welcome);
   void on_reject(Session& session, const wire::Reject& reject);
 

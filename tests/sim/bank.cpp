@@ -257,13 +257,11 @@ void Bank::failed(Attempt attempt, const ReplyView& reply) {
   } else if (reply.error == Errc::unknown_outcome && request.has_operation() &&
              reply.text.starts_with("the first attempt")) {
     branch_.ledger.count("repeats_sent_back");  // it joined a turn that was skipped or cancelled
-  } else if (reply.error == Errc::unknown_outcome && branch_.ledger.excuses_answers(world_.now())) {
-    branch_.ledger.count("answers_after_leave");
   } else if (reply.error == Errc::recovery_failed && branch_.versions && !branch_.lossless) {
     branch_.ledger.count("unknown_versions");  // its node has restarted, and seen no newer worker
   } else if (info.retry == Retry::no && reply.error != Errc::stopped) {
     branch_.ledger.fail(account, "gave a final error to " + what);
-  } else if (branch_.lossless && attempt.patient && attempt.via->calling && !is_full(reply.error)) {
+  } else if (branch_.lossless && attempt.patient && !is_full(reply.error)) {
     branch_.ledger.fail(account, "failed without a fault, " + what);
   }
   if (request.retried) retries_.push_back(std::move(attempt));

@@ -65,8 +65,6 @@ bool SimClient::send(std::uint64_t peer, std::string_view frame) {
   const Socket socket = sockets_.at(peer);
   if (!context_.front.send(socket, frame)) return false;
   for (const Ticket& ticket : tickets_in(frame)) {
-    // A simple client cannot fence, so it starts a new ordering when it switches nodes.
-    if (!smart_ && socket != last_used_) end_ordering(std::exchange(last_used_, socket));
     context_.ledger.count(smart_ ? "smart_client_messages" : "simple_client_messages");
     sent_[socket].push_back(ticket);
   }
@@ -90,9 +88,13 @@ void SimClient::on_frame(Socket socket, std::string_view frame) {
   const std::uint64_t peer = peers_.at(socket);
   if (context_.trace) context_.trace("frame on " + std::to_string(peer) + ": " + frame_text(frame));
   std::string_view rest = frame;
-  wire::Envelope first;
-  if (wire::next_envelope(rest, first) == Errc::ok && first.kind == wire::Kind::no_session)
-    end_ordering(socket);
+  wire::Envelope one;
+  while (!rest.empty() && wire::next_envelope(rest, one) == Errc::ok) {
+    if (one.kind == wire::Kind::no_session) end_ordering(socket);
+    if (one.kind != wire::Kind::fin_ack) continue;
+    sent_.erase(socket);  // their order must hold beyond the session
+    context_.ledger.count("client_switches");
+  }
   pass([&] { plane_.sessions().on_frame(peer, frame); });
 }
 

@@ -58,7 +58,6 @@ class SimClient final : public CancellingCaller,
   std::map<std::uint64_t, Socket> sockets_;
   std::map<Socket, std::uint64_t> peers_;
   std::map<Socket, std::vector<Ticket>> sent_;  // in the socket's current session
-  Socket last_used_ = 0;
   Time wake_at_ = kNever;
 };
 

@@ -141,20 +141,10 @@ void Ledger::ended(Time now, const Ticket& ticket, const ReplyView& reply) {
   } else if (reply.error == Errc::call_cycle) {
     count("call_cycles");
     if (!config_.cycles) fail(text(ticket) + " is in no cycle: " + std::string(reply.text));
-  } else if (reply.error == Errc::unknown_outcome && !fate.must &&
-             (now < fate.excused_until || excuses_answers(now))) {
-    count("answers_after_leave");
   } else if ((fate.must || config_.lossless) && !is_full(reply.error)) {
     fail(text(ticket) + " ended in " + name + " without a fault: " + std::string(reply.text));
   }
   check_time(now, ask);
-}
-
-void Ledger::excuse_queued_asks(Time until) {
-  for (const OpenAsk& ask : open_) {
-    Fate& fate = flows_.at({ask.caller, ask.sender, ask.entity}).fates.at(ask.number - 1);
-    if (!fate.handled) fate.excused_until = until;
-  }
 }
 
 const Ledger::OpenAsk* Ledger::first_open(NodeKey caller) const {

@@ -82,12 +82,6 @@ class Ledger {
   void ended(Time now, const Ticket& ticket, const ReplyView& reply);
   // The client session that carried it is over: later messages may overtake it.
   void session_ended(const Ticket& ticket) { find(ticket)->unordered = true; }
-  // A node that has left could not wait for all answers. Their messages must still be handled.
-  void gave_up_answers(Time now) { excused_until_ = now + std::chrono::milliseconds(100); }
-  [[nodiscard]] bool excuses_answers(Time now) const { return now < excused_until_; }
-  // A node that has left has waited as long as it must. Asks that no handler has begun by now may
-  // lose their answers before `until`, but must still be handled.
-  void excuse_queued_asks(Time until);
   // Its process ended: nothing of it comes to an end any more.
   void gone(NodeKey caller);
   // Before a restart: what is accepted until the node is let in may be refused in the end.
@@ -147,7 +141,6 @@ class Ledger {
     Generation generation;  // under which it was sent to a worker
     Errc code = Errc::ok;
     Time deadline = kNever;
-    Time excused_until{};  // set by excuse_queued_asks()
   };
   struct Flow {  // of one caller to one entity
     std::vector<Fate> fates;
@@ -192,7 +185,6 @@ class Ledger {
   std::set<NodeKey> gone_;
   std::map<NodeKey, Time> awake_;
   Activity activity_;
-  Time excused_until_{};
   std::uint64_t sent_ = 0;
   std::uint64_t handled_ = 0;
   std::uint64_t answered_ = 0;

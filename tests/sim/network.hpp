@@ -24,6 +24,7 @@ struct NetworkConfig {
   double tail = 0;  // share of messages that are delayed by up to tail_max
   Duration tail_max{};
   double refusal = 0;  // share of frames at which a socket begins to take none for a while
+  std::size_t high_water_mark = 1000;  // frames that a FRONT socket buffers for one connection
   std::uint64_t bytes_per_second = 0;  // of each connection and direction; 0: unlimited
 };
 

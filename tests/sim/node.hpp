@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "runtime/driver/driver.hpp"
-#include "runtime/driver/shutdown.hpp"
+#include "runtime/driver/graceful_stop.hpp"
 #include "sim/clock.hpp"
 #include "sim/process.hpp"
 
@@ -40,8 +40,9 @@ struct Node {
   bool look_due = false;   // the late control loop will look
   Time judged{};           // when it looked last; of this machine's clock
   bool leaving = false;    // was told to; a late control loop may not know yet
-  std::optional<runtime::Shutdown> shutdown;
-  Time left_at{};                             // when that began
+  runtime::GracefulStop stop;
+  runtime::GracefulStop::Progress stopping;
+  Time stop_deadline{}, next_stop_step{};     // of this machine's clock
   std::deque<std::function<void()>> inbox;    // what arrives while it stands still
   std::deque<std::function<void()>> unread;   // frames that a held process does not read
   std::deque<std::function<void()>> unheard;  // gossip for a control loop that is late
@@ -49,6 +50,7 @@ struct Node {
 
   [[nodiscard]] bool running() const { return process != nullptr; }
   [[nodiscard]] bool awake() const { return running() && !paused && !busy; }
+  [[nodiscard]] bool takes_calls() const { return stopping.senders == runtime::Senders::all; }
   [[nodiscard]] control::ControlPlane& control() const { return driver->control(); }
   [[nodiscard]] runtime::DataPlane& data() const { return process->data; }
   [[nodiscard]] Marks marks() const {

@@ -22,10 +22,6 @@ class World::NodePort final : public runtime::DriverPort {
   void unsubscribe(NodeKey node) override { node_.connected.erase(node); }
   void probe(const NodeInfo& node) override { world_.probe(node_, node.key); }
   void observe(const control::ControlOutput& output) override { world_.observe(node_, output); }
-  void on_left() override {
-    node_.shutdown.emplace(world_.here(node_));
-    node_.left_at = world_.now();
-  }
 
  private:
   World& world_;

@@ -32,7 +32,7 @@ class SimWire final : public runtime::WirePort {
         on_front_send_(std::move(on_front_send)) {}
 
   bool send_front(std::uint32_t connection, bool, std::string_view frame) override {
-    if (!front_.reply(machine_, connection, frame)) return false;
+    if (!front_.takes_reply(connection) || !front_.reply(machine_, connection, frame)) return false;
     on_front_send_(frame);
     return true;
   }
@@ -47,6 +47,9 @@ class SimWire final : public runtime::WirePort {
   }
   void close_link(NodeKey node) override { wires_.close(machine_, node); }
   void kick_front(std::uint32_t connection) override { front_.kick(connection); }
+  [[nodiscard]] bool front_is_behind(std::uint32_t connection) const override {
+    return front_.behind(connection);
+  }
   [[nodiscard]] bool front_is_gone(std::uint32_t connection) const override {
     return front_.gone(connection);
   }

@@ -88,7 +88,7 @@ class Scenario {
   WorldConfig make_config() {
     WorldConfig config;
     config.seed = options_.seed;
-    config.long_queues = options_.splits || options_.autopilot;
+
     config.breaks = breaks_named(options_.break_name);
     options_.workers = options_.workers || options_.versions || config.breaks.stale_output;
     options_.rollbacks =
@@ -124,6 +124,8 @@ class Scenario {
       draw_floods(config);
     }
     draw_firewall(config);
+    draw_limits(config);
+    config.data.traits.features.emplace_back(kCloseFeature);
     if (options_.splits && !config.durable)
       config.data.traits.features.emplace_back(kPartitionsFeature);
     if (options_.autopilot) draw_autopilot(config);
@@ -241,6 +243,23 @@ class Scenario {
   }
 
   // Limits that a few messages reach.
+  // Small credit only slows a sender. A short timeout may cut work, but must break no invariant.
+  void draw_limits(WorldConfig& config) {
+    const auto small = [this](std::uint64_t least, std::uint64_t doublings) {
+      return static_cast<std::uint32_t>(
+          random_.between(least, least << random_.between(1, doublings)));
+    };
+    if (random_.chance(0.3)) config.data.client_credit = small(config.lossless ? 64 : 2, 6);
+    if (config.lossless || mix_.resets_only) return;
+    const auto shorten = [&](Duration& timeout, std::uint64_t least_ms, std::uint64_t doublings) {
+      if (random_.chance(0.3)) timeout = std::chrono::milliseconds(small(least_ms, doublings));
+    };
+    shorten(config.leave_timeout, 1, 12);
+    shorten(config.data.ping_interval, 250, 3);
+    shorten(config.data.handoff_timeout, 10, 9);
+    shorten(config.data.held_wait, 500, 5);
+  }
+
   void narrow(runtime::DataConfig& data) {
     data.buffered_messages = static_cast<std::uint32_t>(random_.between(10, 60));
     data.peer_credit = static_cast<std::uint32_t>(random_.between(8, 64));
@@ -258,6 +277,7 @@ class Scenario {
       network.tail_max = milliseconds(10, 400);
     }
     if (random_.chance(0.5)) network.refusal = 0.003;
+    if (random_.chance(0.3)) network.high_water_mark = random_.between(4, 32);
     if (options_.calm) return NetworkConfig{};
     return network;
   }

@@ -52,10 +52,7 @@ TEST(Waiting, TheNodeOfTheOnlyWorkerLeaves) {
     world.start(1, false);
     world.add_worker(type, true);
     ASSERT_TRUE(world.run_for(500ms)) << world.broken().value_or("");
-    // World::leave would wait for a quiet moment.
-    Node& host = world.node(world.node(0).offered.empty() ? 1 : 0);
-    host.process->messenger->calling = false;
-    host.driver->leave(world.here(host));
+    world.begin_stop(world.node(world.node(0).offered.empty() ? 1 : 0));
     expect_everything_handled(world);
   }
 }

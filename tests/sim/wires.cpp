@@ -55,19 +55,32 @@ void Wires::close(int from, NodeKey peer) {
   if (id != 0) end_dealer(id);
 }
 
+bool Wires::is_full(Time& until) {
+  if (clock_.now() < until) return true;
+  const double refusal = network_.config().refusal;
+  if (refusal == 0 || !random_.chance(refusal)) return false;
+  const auto most = static_cast<std::uint64_t>(kRefusalMax.count());
+  until = clock_.now() + Duration(static_cast<std::int64_t>(random_.below(most)));
+  return true;
+}
+
+bool Wires::takes_reply(std::uint32_t connection) {
+  const auto found = connections_.find(connection);
+  return found != connections_.end() &&
+         found->second.back.items.size() < network_.config().high_water_mark &&
+         !is_full(found->second.takes_none_until);
+}
+
+bool Wires::behind(std::uint32_t connection) const {
+  return !gone(connection) && !connections_.at(connection).back.items.empty();
+}
+
 bool Wires::send(int from, NodeKey peer, std::string_view frame) {
   const auto found = dealers_.find({from, peer});
   if (found == dealers_.end() || found->second.connection == 0) return false;
   Dealer& dealer = found->second;
   if (connections_.at(dealer.connection).broken) return false;
-  if (clock_.now() < dealer.takes_none_until) return false;
-  const double refusal = network_.config().refusal;
-  if (refusal > 0 && random_.chance(refusal)) {
-    const auto most = static_cast<std::uint64_t>(kRefusalMax.count());
-    dealer.takes_none_until =
-        clock_.now() + Duration(static_cast<std::int64_t>(random_.below(most)));
-    return false;
-  }
+  if (is_full(dealer.takes_none_until)) return false;
   const std::uint32_t id = dealer.connection;
   put(id, true, ItemKind::frame, frame);
   if (network_.breaks(from, dealer.to)) lose(id);
@@ -100,7 +113,7 @@ void Wires::put(std::uint32_t id, bool out, ItemKind kind, std::string_view byte
   Flow& flow = out ? connection.out : connection.back;
   const int from = out ? connection.from : connection.to;
   const int to = out ? connection.to : connection.from;
-  flow.last = std::max(flow.last, clock_.now() + std::min(network_.delay(from, to), delay_max_));
+  flow.last = std::max(flow.last, clock_.now() + network_.delay(from, to));
   if (const std::uint64_t rate = network_.config().bytes_per_second; rate > 0)
     flow.last += Duration(static_cast<std::int64_t>(bytes.size() * 1'000'000'000 / rate));
   flow.items.push_back({flow.last, kind, std::string(bytes)});

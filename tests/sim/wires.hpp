@@ -44,6 +44,9 @@ class Wires {
   void close(int from, NodeKey peer);
   bool send(int from, NodeKey peer, std::string_view frame);
   bool reply(int at, std::uint32_t connection, std::string_view frame);
+  // False while the router's buffer for the connection is full.
+  bool takes_reply(std::uint32_t connection);
+  [[nodiscard]] bool behind(std::uint32_t connection) const;
   void kick(std::uint32_t connection);
   [[nodiscard]] bool gone(std::uint32_t connection) const;
   [[nodiscard]] std::uint32_t connection_of(int from, NodeKey peer) const {
@@ -54,7 +57,6 @@ class Wires {
   void end_process(int machine);
   // Its dealers stay.
   void end_listener(int machine);
-  void limit_delay(Duration most) { delay_max_ = most; }
   void reset(int a, int b);  // everything in flight between them is lost
   // One of the next frames; as soon as there is one to do it to.
   void garble(int from, int to, Garble how) { garbles_[{from, to}] = how; }
@@ -85,6 +87,7 @@ class Wires {
     bool broken = false;  // takes nothing more; the dealer is told in order
     Flow out;             // dealer to router
     Flow back;
+    Time takes_none_until{};  // of the router
   };
   struct Dealer {
     int to = 0;
@@ -94,6 +97,7 @@ class Wires {
   };
   using DealerName = std::pair<int, NodeKey>;
 
+  bool is_full(Time& until);
   void dial(const DealerName& name, Duration after);
   void attempt(const DealerName& name, std::uint64_t number);
   void put(std::uint32_t id, bool out, ItemKind kind, std::string_view bytes);
@@ -119,7 +123,6 @@ class Wires {
   std::map<DealerName, Dealer> dealers_;
   std::map<std::uint32_t, Connection> connections_;
   std::map<std::pair<int, int>, Garble> garbles_;
-  Duration delay_max_ = Duration::max();
   std::uint32_t last_connection_ = 0;
   std::uint64_t last_dial_ = 0;
 };

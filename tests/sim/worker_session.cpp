@@ -19,6 +19,7 @@ WorkerSession::WorkerSession(PeerContext context, wire::Hello hello, Host& host)
   Random random(context_.seed);
   hello_.role = wire::Role::worker;
   hello_.sender = (random.next() & kMaxWireInteger) | 1U;
+  hello_.close = hello_.lifecycle;
   hello_.max_batch = random.chance(0.2) ? 1 : wire::kBatchMax;
   // Often small, so that messages also queue at the node.
   hello_.credit = {random.chance(0.5) ? 8U : 256U, kMaxWireInteger};
@@ -154,6 +155,12 @@ void WorkerSession::on_envelope(const wire::Envelope& envelope) {
       return on_pong();
     case wire::Kind::no_session:
       return reconnect(machine_);
+    case wire::Kind::drain:
+      leaving_ = true;
+      return send_empty(wire::Kind::fin);
+    case wire::Kind::fin_ack:
+      return context_.ledger.count("worker_switches");
+    case wire::Kind::done:
     case wire::Kind::goodbye:
       send_empty(wire::Kind::goodbye);
       [[fallthrough]];

@@ -11,10 +11,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kWorkEnds = 10ms;
-// A leaving node waits only 100 ms for what clients sent before they received its GOODBYE.
-constexpr Duration kLosslessFrontDelay = 25ms;
-
 std::set<std::string> strict_names(const std::vector<HostedType>& types) {
   std::set<std::string> names;
   for (const HostedType& type : types) {
@@ -40,7 +36,6 @@ World::World(WorldConfig config)
       database_(database_config(), events_, ledger_),
       nodes_(static_cast<std::size_t>(config_.machines)),
       trace_hash_(fnv1a64("")) {
-  if (config_.lossless) front_.wires().limit_delay(kLosslessFrontDelay);
   for (int i = 0; i < config_.machines; ++i) {
     node(i).machine = i;
     node(i).name = std::string(1, static_cast<char>('a' + i));
@@ -85,7 +80,7 @@ void World::call_later(int machine) {
     if (workload_.idle()) return;
     Node& node = this->node(machine);
     // A process that stands still calls nobody, and one that shuts down refuses calls.
-    if (node.awake() && !node.shutdown)
+    if (node.awake() && node.takes_calls())
       act(node, Side::data, [&] { workload_.call(node.process->messenger.get()); });
     call_later(machine);
   });
@@ -179,20 +174,14 @@ void World::jump_clock(int machine, Duration by) {
 
 void World::leave(int machine) {
   Node& node = this->node(machine);
-  if (!node.awake() || node.leaving) return;
-  if (config_.lossless) {
-    // Whoever leaves in good order has ended its own work first.
-    node.process->messenger->calling = !can_spare(machine);
-    if (node.process->messenger->calling) return;
-    if (ledger_.busy(node.info.key)) {
-      return after(kWorkEnds, [this, machine, starts = node.starts] {
-        if (this->node(machine).starts == starts) leave(machine);
-      });
-    }
-  }
+  if (node.awake() && !node.leaving && can_spare(machine)) begin_stop(node);
+}
+
+void World::begin_stop(Node& node) {
   trace(node, "leave");
   node.leaving = true;
-  act(node, Side::control, [&node, this] { node.driver->leave(here(node)); });
+  node.stop_deadline = here(node) + config_.leave_timeout;
+  act(node, Side::control, [&node, this] { node.driver->leave(here(node), node.stopping.stage); });
 }
 
 void World::down(int at, int machine) {

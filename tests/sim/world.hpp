@@ -28,7 +28,7 @@ struct WorldConfig {
   bool resets_only = false;     // nothing but planned moves and connection resets
   bool false_refusals = false;  // a firewall may make both sides of a split go on
   bool durable = false;         // the data planes have a store
-  bool long_queues = false;     // an ask may outlast the node that it came through, and that leaves
+  Duration leave_timeout = std::chrono::seconds(20);
   WorkloadConfig workload;
   runtime::DataConfig data;  // limits and times
   Breaks breaks;
@@ -66,6 +66,8 @@ class World : private WireEvents {
   void drift(int machine, std::int64_t ppm);
   void jump_clock(int machine, Duration by);
   void leave(int machine);
+  // Even if the cluster cannot spare it.
+  void begin_stop(Node& node);
   void down(int at, int machine);  // an operator at `at` declares the member of `machine` dead
   // The operator says that whoever was removed by evidence is gone for good.
   // Says so to each side that nobody lives beside: an operator first ends whom it counts out.
@@ -159,7 +161,7 @@ class World : private WireEvents {
   void pump(Node& node);
   void hand_over(Node& node);
   void announce(Node& node);
-  void step_exit(Node& node, runtime::Shutdown& shutdown);
+  void step_exit(Node& node);
   void run_follow_up_passes(Node& node);
   void check(Node& node);
   void schedule_wake(Node& node);

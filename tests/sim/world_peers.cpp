@@ -62,7 +62,7 @@ void World::call_from(std::uint64_t pick, const std::function<void(CancellingCal
     return;
   }
   Node& node = nodes_[pick - clients_.size()];
-  if (!node.awake() || node.shutdown) return;
+  if (!node.awake() || !node.takes_calls()) return;
   act(node, Side::data, [&node, what] {
     if (node.process->messenger->calling) what(*node.process->messenger);
   });

@@ -15,10 +15,6 @@ using namespace std::chrono_literals;
 
 constexpr Duration kRestartAfterLeave = 2s;
 constexpr Duration kWorkerLease = 2300ms;  // as with the default NodeOptions
-// Peers close their links to a node that has left, so no answer reaches it later.
-constexpr Duration kPeersClose = 3s;
-// For how long a node that has left passes answers on, according to the protocol.
-constexpr Duration kAnswersPromised = std::chrono::seconds(2);
 constexpr int kDurablePasses = 100;
 constexpr int kFullPasses = 100;
 // A pass that takes longer is a pause to the others.
@@ -166,7 +162,8 @@ void World::stop(Node& node, const char* why) {
   node.look_due = false;
   front_.wires().end_listener(node.machine);
   node.leaving = false;
-  node.shutdown.reset();
+  node.stop = {};
+  node.stopping = {};
   node.driver.reset();
   wires_.end_process(node.machine);
 }
@@ -278,7 +275,7 @@ void World::run(Node& node, Side side, const std::function<void()>& what) {
       pump(node);
     }
   }
-  if (node.shutdown) step_exit(node, *node.shutdown);
+  if (node.leaving && here(node) >= node.next_stop_step) step_exit(node);
   if (!node.running()) return;
   run_follow_up_passes(node);  // the driver runs passes too
   check(node);
@@ -342,22 +339,31 @@ void World::announce(Node& node) {
   node.driver->on_hosted_types(here(node), announced(node));
 }
 
-void World::step_exit(Node& node, runtime::Shutdown& shutdown) {
-  for (bool advanced = true; advanced;) {
-    node.process->pass(here(node), [&] { advanced = shutdown.step(here(node), node.data()); });
-    if (shutdown.closed()) node.process->messenger->calling = false;
+void World::step_exit(Node& node) {
+  const StopStage before = node.stopping.stage;
+  node.next_stop_step = here(node) + runtime::GracefulStop::kStepInterval;
+  node.process->pass(here(node),
+                     [&] { node.stopping = node.stop.step(node.data(), node.stop_deadline); });
+  // The workload's callbacks would otherwise keep the node busy with new asks.
+  if (!node.takes_calls()) node.process->messenger->calling = false;
+  if (node.stopping.stage != before)
+    run(node, Side::control,
+        [&node, this] { node.driver->leave(here(node), node.stopping.stage); });
+  if (!node.stopping.done) return;
+  if (node.stop.waits_for().empty()) {
+    ledger_.count("complete_stops");
+  } else if (config_.lossless) {
+    fail(node.name + " waited until its deadline for " + std::string(node.stop.waits_for()));
+  } else {
+    ledger_.count("stops_at_deadline");
   }
-  const Duration waited = now() - node.left_at;
-  if (waited >= kAnswersPromised && waited <= kAnswersPromised + runtime::Shutdown::kStepInterval)
-    ledger_.excuse_queued_asks(node.left_at + runtime::Shutdown::kLimit + 100ms);
-  if (config_.long_queues && waited >= kPeersClose) ledger_.gave_up_answers(now());
-  if (!shutdown.done()) return;
+  if (const Status outcome = node.stop.outcome(node.data()); config_.lossless && !outcome)
+    fail(node.name + " stopped with " + outcome.message());
   const NodeKey key = node.info.key;
   node.process->messenger->plane = nullptr;
   node.data().begin(here(node));
   node.data().abandon(Errc::stopped, "the node stops");
   ledger_.closed(key);
-  if (config_.long_queues && !shutdown.problem().empty()) ledger_.gave_up_answers(now());
   stop(node, "left");
   events_.after(kRestartAfterLeave, [this, machine = node.machine, starts = node.starts] {
     if (this->node(machine).starts == starts) start(machine, false);
@@ -377,7 +383,7 @@ void World::check(Node& node) {
 void World::schedule_wake(Node& node) {
   Time when = node.look_due ? kNever : node.driver->next_deadline();
   if (!config_.breaks.wake_lost) when = std::min(when, node.data().next_deadline());
-  if (node.shutdown) when = std::min(when, here(node) + runtime::Shutdown::kStepInterval);
+  if (node.leaving) when = std::min(when, node.next_stop_step);
   if (when <= here(node)) fail(node.name + " asks to be woken at once, for ever");
   if (node.control_lag > Duration{}) when = std::min(when, node.judged + kUnjudgedMax);
   when = node.clock.world(when);

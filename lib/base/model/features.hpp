@@ -22,6 +22,8 @@ inline constexpr std::string_view kLoadFeature = "load";
 inline constexpr std::string_view kAutopilotFeature = "autopilot";
 // The node matches the repeat of an operation by its value, not only by its bytes.
 inline constexpr std::string_view kValuesFeature = "values";
+// As coordinator, the node heeds the stop stage in digests.
+inline constexpr std::string_view kCloseFeature = "close";
 // Name of the settings that carry features in a join.
 inline constexpr const char* kFeatureSetting = "feature";
 // Precedes the id of a custom strategy in PlacementSettings::strategy.

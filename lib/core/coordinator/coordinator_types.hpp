@@ -26,6 +26,7 @@ struct Peer {
   std::vector<HostedType> hosts;
   NodeTraits traits = {};
   std::string name = {};
+  bool working = false;  // it leaves, but is still handling accepted messages
   friend bool operator==(const Peer&, const Peer&) = default;
 };
 

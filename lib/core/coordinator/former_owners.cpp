@@ -18,7 +18,8 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     if (snapshot.fixed[i] || shard.entry.owner == kNoNode) continue;
     const Peer* owner = members_.find(shard.entry.owner);
     const bool joining = owner != nullptr && !owner->dead && owner->state == MemberState::joining;
-    if (joining) continue;
+    // All its types stay, because a handler may call any of them.
+    if (joining || (owner != nullptr && !owner->dead && owner->working)) continue;
     const bool hosts = owner != nullptr && find_hosted(owner->hosts, name) != nullptr;
     const Time end = type.unhosted_since +
                      (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));

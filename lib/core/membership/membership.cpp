@@ -180,7 +180,8 @@ bool Membership::advance_states(const Wishes& wishes, std::vector<Output>& out) 
     const auto repeated = repeated_.find(key);
     const bool in_view =
         key == config_.self || (repeated != repeated_.end() && repeated->second == set_.stamp);
-    const bool exits = state == MemberState::exiting && key != config_.self;
+    const bool exits =
+        state == MemberState::exiting && key != config_.self && !contains(wishes.closing, key);
     if (state == MemberState::joining && in_view) {
       state = MemberState::up;
     } else if (state == MemberState::up && contains(wishes.leaving, key)) {

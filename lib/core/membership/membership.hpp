@@ -32,6 +32,7 @@ struct Wishes {
   std::vector<NodeInfo> joiners;  // in the order in which they asked
   KeySet presumed;                // taken for gone by the downing policy: they do not count
   bool confirmed = false;         // by an operator: all that evidence removed is gone for good
+  KeySet closing = {};            // calls still pass through them: they stay exiting
 };
 
 // --- inputs ---

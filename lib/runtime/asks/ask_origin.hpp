@@ -24,7 +24,7 @@ struct AskOrigin {
   std::uint64_t session = 0;  // front session number; 0: none
   std::string opaque;         // its correlation, raw
   bool admin = false;         // about the node itself: no traffic of entities
-  bool watches = false;       // its callback waits for a change, which a stop need not do
+  bool background = false;    // a watch, an outbox message or a delay: a stop need not wait for it
   ReplyCallback callback;
   Call* call = nullptr;  // that the callback owns, if a handler of this node replies here
 
@@ -34,13 +34,13 @@ struct AskOrigin {
     opaque.clear();  // assigning costs more, since it allows for an overlap
     opaque.append(ask.correlation);
     call = nullptr;
-    watches = false;
+    background = false;
   }
   void become(ReplyCallback&& done) {
     callback = std::move(done);
     session = 0;
     call = nullptr;
-    watches = false;
+    background = false;
   }
 };
 

@@ -66,13 +66,6 @@ class AskTable {
   [[nodiscard]] bool is_behind(NodeKey node, std::uint32_t client) const {
     return node == context_.self() ? sessions_.is_behind(client) : links_.is_behind(node, client);
   }
-  // Whether somebody in this process waits for a reply.
-  [[nodiscard]] bool asks_itself() const {
-    return asks_.any([this](const Asks::Ask& ask) {
-      return ask.origin.callback && !ask.origin.watches &&
-             (ask.origin.call == nullptr || ask.target == context_.self());
-    });
-  }
   [[nodiscard]] std::size_t early_replies() const { return early_replies_.size(); }
   // The text for an ask that expired before it was sent.
   [[nodiscard]] std::string why_unsent(std::string_view type) const;

@@ -72,6 +72,7 @@ struct Worker {
   bool transfer = false;
   bool takes_losses = false;  // in GOODBYE
   bool leaving = false;       // until it has our GOODBYE
+  bool stops = false;         // it has asked to leave, and waits for that GOODBYE
   bool has_deadline = false;  // for its stop; otherwise handoff_timeout limits its handlers
   bool spare = false;         // it is being emptied, to be sent to another node
   std::size_t activations = 0;

@@ -233,6 +233,9 @@ void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   if (!worker.shards.empty() || worker.activations > 0 || !std::exchange(worker.leaving, false))
     return;
   if (!worker.types.empty()) withdraw_types(worker, true);
+  FrontSession* const session = sessions_.find(worker.session);
+  if (!std::exchange(worker.stops, false) && session != nullptr && session->close)
+    return sessions_.drain(*session);
   std::string envelope;
   wire::encode_goodbye(envelope, orphaned_states(worker));
   sessions_.send_raw(worker.session, envelope);

@@ -122,13 +122,8 @@ void ControlPlane::on_busy(Time now, BusyReport report) {
   if (parts_->enter(now)) parts_->loads.on_own(std::move(report));
 }
 
-void ControlPlane::leave(Time now) {
-  parts_->departure.request(now);
-  if (parts_->enter(now)) parts_->departure.begin();
-}
-
-void ControlPlane::set_working(Time now, bool working) {
-  if (parts_->enter(now)) parts_->departure.set_working(working);
+void ControlPlane::leave(Time now, StopStage stage) {
+  if (parts_->enter(now)) parts_->departure.request(stage);
 }
 
 void ControlPlane::down(Time now, const std::string& name, const std::string& actor) {

@@ -13,6 +13,7 @@
 #include "base/model/allocation.hpp"
 #include "base/model/cluster_side.hpp"
 #include "base/model/keys.hpp"
+#include "base/model/standing.hpp"
 #include "base/time.hpp"
 #include "core/coordinator/coordinator.hpp"
 #include "core/downing/downing.hpp"
@@ -48,9 +49,8 @@ class ControlPlane {
   // A seed answered WHO. Repeat it while status().in_cluster is false.
   void on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                std::uint64_t cluster_id);
-  void leave(Time now);
-  // While it is `working`, a leaving node keeps the shards that no other node can take.
-  void set_working(Time now, bool working);
+  // Call it again whenever the stage changes.
+  void leave(Time now, StopStage stage = StopStage::none);
   // An operator's word that a member is dead.
   void down(Time now, const std::string& name, const std::string& actor = {});
   // An operator's order, for the coordinator alone; `not_ready` where this node does not decide.
@@ -70,6 +70,8 @@ class ControlPlane {
   [[nodiscard]] const std::vector<HostedType>& known_types() const;
   // While this node leaves and others stay: the types that nobody else could take from it.
   [[nodiscard]] std::vector<std::string> only_here() const;
+  // While this node leaves, until LeaveDone.
+  [[nodiscard]] Standing standing() const;
   [[nodiscard]] bool wants_busy() const;
   // Off, unless this node decides.
   [[nodiscard]] coordinator::AutopilotStatus autopilot() const;

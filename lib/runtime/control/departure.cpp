@@ -2,15 +2,10 @@
 
 #include <algorithm>
 
+#include "base/model/features.hpp"
 #include "base/model/table.hpp"
 
 namespace shardbus::control {
-namespace {
-
-constexpr Duration kFirstTable = std::chrono::seconds(2);  // that a node waits for before it leaves
-constexpr Duration kWorkReport = std::chrono::milliseconds(100);
-
-}  // namespace
 
 Departure::Departure(ControlContext& context, Outbox& outbox, const Directory& directory,
                      Roster& roster, const Liveness& liveness, Leadership& leadership,
@@ -27,42 +22,26 @@ Departure::Departure(ControlContext& context, Outbox& outbox, const Directory& d
       overlaps_(overlaps),
       gossip_(gossip) {}
 
-void Departure::request(Time now) {
-  if (leave_by_ == kNever) leave_by_ = now + kFirstTable;
+void Departure::request(StopStage stage) {
+  roster_.leave(stage);
   context_.stale.look_again();
 }
 
-// The first report waits too, so that a trickle of short messages does not prolong the leave.
-void Departure::set_working(bool working) {
-  progress_at_ = working ? std::min(progress_at_, context_.now + kWorkReport) : kNever;
+Standing Departure::standing() const {
+  const Member* const self = find_member(roster_.set(), context_.self);
+  return {.leaving = true,
+          .others_stay = !liveness_.staying().empty(),
+          .alone = self != nullptr && roster_.set().members.size() == 1,
+          .handed_over = self != nullptr && self->state == MemberState::exiting};
 }
 
-// One shard speaks for its type. All types stay, because a handler may call any of them.
 std::vector<RegionAnswer> Departure::take_progress() {
-  std::vector<RegionAnswer> answers;
-  if (context_.now < progress_at_) return answers;
-  progress_at_ = context_.now + kWorkReport;
-  for (const TypeTable& type : replica_.table().types) {
-    const auto own = std::ranges::find(type.entries, context_.self, &TableEntry::owner);
-    if (own == type.entries.end()) continue;
-    const ShardId shard{static_cast<std::uint32_t>(own - type.entries.begin())};
-    answers.push_back(
-        {RegionAnswerKind::progress, {type.name, shard}, own->generation, context_.self});
-  }
-  return answers;
-}
-
-// A table that the others have and this node has not yet is waited for: what was sent from here has
-// no route without it.
-void Departure::begin() {
-  if (roster_.self_leaving() || leave_by_ == kNever) return;
-  const bool waits =
-      roster_.in_set() && replica_.table().version == TableVersion{} &&
-      std::any_of(directory_.digests().begin(), directory_.digests().end(),
-                  [](const auto& peer) { return peer.second.table != TableVersion{}; });
-  if (waits && context_.now < leave_by_) return;
-  roster_.start_leaving();
-  context_.stale.look_again();
+  const Digest* const heard = roster_.stop_stage() == StopStage::working
+                                  ? directory_.digest_of(leadership_.election().coordinator())
+                                  : nullptr;
+  const bool needed =
+      heard != nullptr && std::ranges::count(heard->traits.features, kCloseFeature) == 0;
+  return reports_.take(context_.now, needed, context_.self, replica_.table());
 }
 
 void Departure::proceed() {
@@ -84,7 +63,8 @@ void Departure::give_up_when_orphaned() {
 // Those that left before it learn from it alone that the version without them counts, so the last
 // one goes when it has said so.
 void Departure::leave_as_last() {
-  if (progress_at_ != kNever) return;  // its strict types need the lease of a member
+  // Its strict types need the lease of a member.
+  if (roster_.stop_stage() == StopStage::working) return;
   const MemberSet& set = roster_.set();
   const bool alone = roster_.in_set() && set.members.size() == 1 && set.counted;
   if (!roster_.self_leaving() || outbox_.stopped() || !alone ||

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/model/standing.hpp"
 #include "runtime/control/control_context.hpp"
 #include "runtime/control/directory.hpp"
 #include "runtime/control/gossip.hpp"
@@ -12,6 +13,7 @@
 #include "runtime/control/outbox.hpp"
 #include "runtime/control/overlaps.hpp"
 #include "runtime/control/own_types.hpp"
+#include "runtime/control/progress_0_3.hpp"
 #include "runtime/control/roster.hpp"
 #include "runtime/control/table_replica.hpp"
 
@@ -23,12 +25,10 @@ class Departure {
             const Liveness& liveness, Leadership& leadership, const TableReplica& replica,
             const OwnTypes& own_types, Overlaps& overlaps, const Gossip& gossip);
 
-  void request(Time now);
-  // While it is `working`, a leaving node keeps the shards that no other node can take.
-  void set_working(bool working);
-  // What the coordinator has to hear for that now.
+  void request(StopStage stage);
+  [[nodiscard]] Standing standing() const;
+  // What an older coordinator has to hear now.
   std::vector<RegionAnswer> take_progress();
-  void begin();
   void proceed();
   void give_up_when_orphaned();
   void leave_as_last();
@@ -48,8 +48,7 @@ class Departure {
   Overlaps& overlaps_;
   const Gossip& gossip_;
 
-  Time leave_by_ = kNever;     // kNever: not asked to leave
-  Time progress_at_ = kNever;  // kNever: not working
+  ProgressReports reports_;
 };
 
 }  // namespace shardbus::control

@@ -100,6 +100,7 @@ Digest Gossip::make_digest() {
   digest.table = replica_.table().version;
   digest.table_hash = replica_.hash();
   digest.leaving = roster_.self_leaving();
+  digest.stop = roster_.stop_stage();
   digest.traits = context_.config.traits;
   return digest;
 }

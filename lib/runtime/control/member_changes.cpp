@@ -100,6 +100,8 @@ membership::Wishes MemberChanges::wishes() {
     const NodeKey key = member.node.key;
     const bool done = member.state == MemberState::leaving && allocator_.core().drained(key);
     if (done) insert(result.drained, key);
+    const Digest* const heard = directory_.digest_of(key);
+    if (heard != nullptr && heard->stop != StopStage::none) insert(result.closing, key);
   }
   result.joiners = desk_.joiners();
   result.confirmed = strict_.confirmed();

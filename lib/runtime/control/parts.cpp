@@ -31,7 +31,6 @@ void Parts::conclude() {
 // Feeds each core with the outputs of the others until nothing changes any more.
 void Parts::settle() {
   desk.forget_joiners();
-  departure.begin();
   for (int round = 0; round < kMaxRounds; ++round) {
     changes.sync();
     resolver.feed();

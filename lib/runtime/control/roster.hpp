@@ -25,9 +25,13 @@ class Roster {
   [[nodiscard]] std::uint64_t cluster_id() const { return cluster_id_; }
   [[nodiscard]] Time joined_at() const { return joined_at_; }
   [[nodiscard]] bool self_leaving() const { return leaving_; }
+  [[nodiscard]] StopStage stop_stage() const { return stage_; }
   [[nodiscard]] const membership::Membership& core() const { return membership_; }
   void enter_cluster(std::uint64_t id) { cluster_id_ = id; }
-  void start_leaving() { leaving_ = true; }
+  void leave(StopStage stage) {
+    leaving_ = true;
+    stage_ = stage;
+  }
 
  private:
   const ControlContext& context_;
@@ -37,6 +41,7 @@ class Roster {
   std::uint64_t cluster_id_ = 0;  // 0: not let in yet
   Time joined_at_ = kNever;
   bool leaving_ = false;
+  StopStage stage_ = StopStage::none;
 };
 
 }  // namespace shardbus::control

@@ -110,6 +110,10 @@ const std::vector<HostedType>& ControlPlane::known_types() const {
   return parts_->known.types();
 }
 
+Standing ControlPlane::standing() const {
+  return parts_->departure.standing();
+}
+
 std::vector<std::string> ControlPlane::only_here() const {
   return parts_->departure.only_here();
 }

@@ -18,6 +18,7 @@ class ClusterCommands {
   void set_agreed_members(std::vector<NodeKey> keys) {
     parts_.context.agreed_members = std::move(keys);
   }
+  void set_standing(Standing standing) { parts_.standing = standing; }
   void set_fingerprints(FingerprintBy by) { parts_.context.fingerprints = by; }
   // Until when handlers of strict types may start.
   void set_strict_until(Time until);
@@ -61,7 +62,7 @@ class ClusterCommands {
   void reach(const NodeInfo& node) { parts_.links.reach(node); }
   // Ends a `connect`: of a node that may come again; of one that left in good order; of a dead one.
   void let_go(NodeKey node) { parts_.links.let_go(node); }
-  void part_from(NodeKey node) { parts_.topology.on_departing(node); }
+  void part_from(NodeKey node) { parts_.peer_closer.on_removed(node); }
   void bury(NodeKey node) { parts_.topology.on_death(node); }
 
  private:

@@ -20,12 +20,6 @@ class DataInspector {
  public:
   explicit DataInspector(DataParts& parts) : parts_(parts) {}
 
-  // Whether nobody relies on this node as a way any more, and what was sent from here is on its
-  // own.
-  [[nodiscard]] bool parted() const {
-    return parts_.peers.parted() && parts_.front.parted() && parts_.held.size() == 0 &&
-           !parts_.entities.moves.any_draining() && (!parts_.storage || parts_.storage->closed());
-  }
   // Not const: it asks entities for their state.
   [[nodiscard]] std::vector<ShardLoad> loads(const std::string& type);
   [[nodiscard]] std::vector<TypeStats> type_stats() { return stats_by_type(parts_.entities.table); }

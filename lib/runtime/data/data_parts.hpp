@@ -1,7 +1,9 @@
 // The parts of one data plane. Each uses only those above it.
 #pragma once
 
+#include "base/model/standing.hpp"
 #include "runtime/backends/local_backend.hpp"
+#include "runtime/close/session_closer.hpp"
 #include "runtime/data/front_door.hpp"
 #include "runtime/data/partition_commands.hpp"
 #include "runtime/data/peer_door.hpp"
@@ -34,11 +36,15 @@ struct DataParts {
   WatchedEntities watched{context, routing, router};
   WatchHub watchers{context, routing, router};
   FrontDoor front{context, catalog, routing, router, remote, watchers};
-  PeerDoor peers{context, routing, router, topology};
+  SessionCloser session_closer{context, routing, router, watchers};
+  TimedSessionClose older_sessions{context, sessions};
+  PeerCloser peer_closer{context, links, topology};
+  PeerDoor peers{context, routing, router, topology, peer_closer};
   PartitionCommands partition_commands{
       context, {shards, router, partition_routes, partition_owner, remote.workers()}};
   std::unique_ptr<Storage> storage{};  // null without a store
   Time born{};
+  Standing standing{};
   bool left = false, abandoned = false;
 };
 

@@ -64,7 +64,7 @@ void DataPlane::end() {
   if (repartitions()) [[unlikely]] {
     parts_.partition_owner.step();
     // A node that has left learns no new map, so its fences would miss a shard that is split off.
-    if (!parts_.topology.any_departing()) parts_.partition_routes.step();
+    if (!parts_.peer_closer.any_removed()) parts_.partition_routes.step();
     run(budget);
   }
   // As late as can be; what their callbacks do then may take its time.
@@ -129,7 +129,8 @@ void DataPlane::tick() {
   parts_.watched.tick();
   parts_.watchers.tick();
   parts_.asks.tick();
-  parts_.topology.part_from_departed();
+  parts_.peer_closer.tick();
+  parts_.session_closer.tick();
   parts_.router.tick();
   parts_.links.tick();
   parts_.front.tick();
@@ -139,7 +140,8 @@ Time DataPlane::next_deadline() {
   if (held()) return parts_.context.now + kHeldLook;
   if (more_) return parts_.context.now;
   const Time next = std::min(
-      {parts_.asks.next_deadline(), parts_.router.next_deadline(), parts_.topology.next_deadline(),
+      {parts_.asks.next_deadline(), parts_.router.next_deadline(),
+       parts_.peer_closer.next_deadline(), parts_.session_closer.next_deadline(),
        parts_.entities.table.next_sweep(), parts_.entities.moves.next_deadline(),
        parts_.regions.next_deadline(), tests_ ? kNever : parts_.entities.activations.next_idle(),
        parts_.remote.next_deadline(), parts_.links.next_deadline(), parts_.front.next_deadline(),

@@ -91,6 +91,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   std::string envelope;
   wire::encode(envelope, message);
   gated_bytes_ += envelope.size();
+  ++session.gated;
   if (message.kind == wire::Kind::ask) session.uncommitted.emplace(message.correlation.opaque);
   auto send = [this, number = session.number, envelope = std::move(envelope)](bool committed) {
     gated_bytes_ -= envelope.size();
@@ -101,6 +102,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
       held.correlation = {};
       return committed ? keep_tell(held, 0) : asks_.refuse(held, Errc::not_ready, kNotCommitted);
     }
+    --worker->gated;
     if (held.kind == wire::Kind::ask &&
         worker->uncommitted.extract(std::string(held.correlation.opaque)).empty())
       return refuse(*worker, held, Errc::cancelled, {});

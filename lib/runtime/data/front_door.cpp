@@ -12,7 +12,6 @@ namespace {
 constexpr std::uint32_t kStrikesMax = 1000;
 constexpr std::uint32_t kRetryMs = 1000;
 constexpr std::uint32_t kBadFramesMax = 16;
-constexpr Duration kQuiet = milliseconds(100);  // for what was sent before our goodbye arrived
 constexpr Duration kImplicitIdle = std::chrono::seconds(60);
 constexpr Duration kLastWords = milliseconds(100);  // so that NO_SESSION arrives before the cut
 constexpr std::string_view kWasSilent =
@@ -23,6 +22,11 @@ bool only_workers_send(wire::Kind kind) {
   return kind == wire::Kind::reply || kind == wire::Kind::error || kind == wire::Kind::released ||
          kind == wire::Kind::offer || kind == wire::Kind::completed || kind == wire::Kind::effect ||
          kind == wire::Kind::part || kind == wire::Kind::part_ack;
+}
+
+DrainScope drain_scope_of(const wire::Hello& hello) {
+  if (hello.role == wire::Role::worker) return DrainScope::all;
+  return hello.close && hello.addresses > 1 ? DrainScope::mobile_clients : DrainScope::clients;
 }
 
 }  // namespace
@@ -143,12 +147,12 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::reply:
     case wire::Kind::error:
       return on_reply(*session, envelope);
-    case wire::Kind::ping: {
-      if (session->told_too_late) return;
-      (void)sessions_.begin(*session);
-      wire::encode_empty(session->batch, wire::Kind::pong);
-      return sessions_.commit(*session);
-    }
+    case wire::Kind::ping:
+      if (!session->told_too_late) sessions_.signal(*session, wire::Kind::pong);
+      return;
+    case wire::Kind::fin:
+      session->closing.on_fin();
+      return;
     case wire::Kind::credit: {
       wire::Credit credit;
       if (wire::decode(envelope, credit) != Errc::ok) break;
@@ -173,9 +177,10 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::offer: {
       std::vector<HostedType> types;
       if (wire::decode_offer(envelope, types) != Errc::ok) break;
-      const bool goes = types.empty() || refuses_workers_;
+      const bool goes = types.empty() || refuses_workers_ || session->closing.begun();
       Worker& worker = *remote_.workers().find(session->number);
       if (envelope.body_items > 1) worker.has_deadline = false;
+      worker.stops = types.empty();
       if (goes) return remote_.workers().retire(worker);
       return offer(*session, types);
     }
@@ -237,13 +242,22 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
   return true;
 }
 
-void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
-  if (leaving_) [[unlikely]] {
-    last_message_ = context_.now;
-    if (envelope.kind == wire::Kind::ask && session->told_too_late) return;
-    session->told_too_late = envelope.kind == wire::Kind::tell && sessions_.credit_ended();
-    if (session->told_too_late) return context_.drop_tell(Errc::stopped, "the node has left");
+[[gnu::cold]] bool FrontDoor::is_too_late(FrontSession& session, const wire::Envelope& envelope) {
+  constexpr std::string_view kLeft = "the node has left";
+  session.called = context_.now;
+  if (session.close || !sessions_.calls_ended()) return false;
+  if (envelope.kind == wire::Kind::tell) {
+    session.told_too_late = true;
+    context_.drop_tell(Errc::stopped, kLeft);
+  } else if (!session.told_too_late) {
+    sessions_.send_error(session, envelope.correlation, Errc::not_ready, kLeft);
   }
+  return true;
+}
+
+void FrontDoor::on_message(FrontSession*& session, wire::Envelope& envelope) {
+  if (leaving_ && is_too_late(*session, envelope)) [[unlikely]]
+    return;
   if (over_credit(session, envelope)) return;
   (void)sessions_.begin(*session);  // for its credit
   if (access_.permits(*session, envelope.message)) dispatch_.on_message(*session, envelope);
@@ -292,7 +306,8 @@ wire::Reject FrontDoor::objection(std::uint32_t connection, const wire::Hello& h
   if (hello.role == wire::Role::node) {
     return reject(Errc::invalid_argument, "nodes greet at " + context_.config.self.peer);
   }
-  const bool leaves = leaving_ || (refuses_workers_ && hello.role == wire::Role::worker);
+  const bool leaves = leaving_ || drain_scope_of(hello) <= sessions_.scope() ||
+                      (refuses_workers_ && hello.role == wire::Role::worker);
   if (leaves) return reject(Errc::not_ready, "this node leaves the cluster", kRetryMs);
   if (session == nullptr && sessions_.size() >= context_.config.sessions) {
     context_.count(Count::refused_sessions);
@@ -333,6 +348,8 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->lifecycle = hello.lifecycle;
   session->durable = hello.durable;
   session->calls = hello.calls;
+  session->close = hello.close;
+  session->drained_in = drain_scope_of(hello);
   session->patches = hello.patches;
   session->views = hello.views;
   session->maps = hello.maps;
@@ -387,6 +404,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.session = session.number;
   answer.lifecycle = session.lifecycle;
   answer.calls = session.calls;
+  answer.close = session.close;
   answer.patches = session.patches;
   answer.views = session.views;
   answer.maps = session.maps;
@@ -467,7 +485,9 @@ void FrontDoor::tick() {
     const Duration patience = session->implicit
                                   ? kImplicitIdle
                                   : std::max(4 * context_.config.ping_interval, session->max_pause);
-    const bool behind = leaving_ && context_.wire->front_is_behind(session->connection);
+    const bool closing = session->closing.begun();
+    const bool behind =
+        (leaving_ || closing) && context_.wire->front_is_behind(session->connection);
     // Closing right after the last reply would discard it from the socket.
     const bool waits = session->in_flight > 0 || !session->deferred.empty() || behind;
     if (waits && session->unsent.empty()) session->drained = context_.now;
@@ -483,8 +503,9 @@ void FrontDoor::tick() {
     // ZeroMQ tells nobody that a peer of a ROUTER is gone. Asks wait for a worker; others may leave
     // without a word, and are looked at when room gets scarce.
     const bool worker = session->role == wire::Role::worker;
-    const bool cut = (worker || scarce || session->backed_up()) &&
-                     context_.wire->front_is_gone(session->connection);
+    const bool cut =
+        (worker || scarce || session->backed_up() || (closing && !sessions_.backlog())) &&
+        context_.wire->front_is_gone(session->connection);
     if (silent || deaf || cut || (worker && context_.now - session->heard > patience)) {
       const char* reason = deaf ? "does_not_read" : cut ? "disconnected" : "silent";
       context_.listener->log(LogLevel::info, "front.closed",
@@ -507,16 +528,11 @@ void FrontDoor::send_now(std::uint32_t connection, bool delimited, const std::st
 
 void FrontDoor::say_goodbye() {
   leaving_ = true;
-  sessions_.begin_goodbye();
-  watchers_.wake_sessions();
-  last_message_ = context_.now;
   for (auto& [number, session] : sessions_.all()) {
     if (session->implicit) continue;
     // Tables are throttled, and a smart client sends here until it knows the new owners.
-    if (session->wants_table) send_table(*session);
-    (void)sessions_.begin(*session);
-    wire::encode_empty(session->batch, wire::Kind::goodbye);
-    sessions_.commit(*session);
+    if (session->wants_table && !session->closing.begun()) send_table(*session);
+    if (!session->close) sessions_.signal(*session, wire::Kind::goodbye);
   }
 }
 
@@ -571,25 +587,6 @@ void FrontDoor::set_policy(std::shared_ptr<const access::Policy> policy) {
   for (const auto& [number, why] : ended) dismiss(number, why, Errc::not_authorised);
   access_.forget_removed_clients();
   watchers_.wake_sessions();
-}
-
-bool FrontDoor::parted() const {
-  if (sessions_.size() == 0) return true;
-  if (context_.now - last_message_ < kQuiet) return false;
-  return std::all_of(sessions_.all().begin(), sessions_.all().end(), [this](const auto& entry) {
-    const FrontSession& session = *entry.second;
-    if (context_.now - session.renewed < kQuiet) return false;  // it may be using new credit
-    if (!session.deferred.empty()) return false;
-    const bool idle = session.in_flight == 0 && session.unsent.empty();
-    return idle || context_.wire->front_is_gone(session.connection);
-  });
-}
-
-const FrontSession* FrontDoor::slow_reader() const {
-  for (const auto& [number, session] : sessions_.all()) {
-    if (context_.wire->front_is_behind(session->connection)) return session;
-  }
-  return nullptr;
 }
 
 void FrontDoor::offer(const FrontSession& session, const std::vector<HostedType>& types) {

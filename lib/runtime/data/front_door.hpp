@@ -49,16 +49,12 @@ class FrontDoor {
   void set_policy(std::shared_ptr<const access::Policy> policy);
   // No worker is taken any more.
   void refuse_workers() { refuses_workers_ = true; }
-  // The node is about to stop: clients go elsewhere, and what they have asked is still answered.
+  // The node has handed over its shards. Sessions without the `close` feature get GOODBYE.
   void say_goodbye();
   // Tells all who greeted that they have to again: workers begin nothing more.
   void end_sessions(std::string_view why);
   // Ends one session, of which its owner hears; nothing for a number that is none.
   void dismiss(std::uint64_t number, std::string_view why, Errc code = Errc::no_session);
-  // Nothing is open for them any more, and for a moment nothing new has come.
-  [[nodiscard]] bool parted() const;
-  // A session whose replies are still in the socket, or null. It makes system calls for each one.
-  [[nodiscard]] const FrontSession* slow_reader() const;
 
   [[nodiscard]] Withdrawals& withdrawals() { return withdrawals_; }
   [[nodiscard]] FrontDispatch& dispatch() { return dispatch_; }
@@ -80,6 +76,7 @@ class FrontDoor {
                          const FrontSession* session);
   void on_message(FrontSession*& session, wire::Envelope& envelope);
   void on_reply(FrontSession& session, const wire::Envelope& envelope);
+  bool is_too_late(FrontSession& session, const wire::Envelope& envelope);
   bool over_credit(FrontSession*& session, const wire::Envelope& envelope);
   void close(FrontSession& session, bool kick, std::string_view cause = {});
   [[nodiscard]] core::CreditGrant first_credit(const FrontSession& session) const;
@@ -107,7 +104,6 @@ class FrontDoor {
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
   bool leaving_ = false;
   bool refuses_workers_ = false;
-  Time last_message_{};  // while leaving
   Time next_sweep_{};
 };
 

@@ -116,13 +116,12 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
       (void)context_.wire->send_peer(connection, frame);
       return;
     }
+    case wire::Kind::done:
     case wire::Kind::goodbye: {
       std::string frame;
       wire::encode_empty(frame, wire::Kind::goodbye);
       (void)context_.wire->send_peer(connection, frame);
-      session.parted = true;
-      topology_.on_goodbye(from);  // a leaver's ends the session, another one's does not
-      return;
+      return envelope.kind == wire::Kind::done ? closer_.on_done(from) : closer_.on_goodbye(from);
     }
     default:
       links_.reach(session.node);
@@ -195,6 +194,8 @@ void PeerDoor::review_all() {
 }
 
 void PeerDoor::on_node_envelope(NodeKey from, const wire::Envelope& envelope) {
+  if (envelope.kind == wire::Kind::drain) return closer_.on_drain(from);
+  if (envelope.kind == wire::Kind::fin) return closer_.on_fin(from);
   if (wire::is_stream(envelope.kind)) return regions_.on_stream_envelope(from, envelope);
   if (envelope.kind == wire::Kind::state_part || envelope.kind == wire::Kind::state_ack) {
     return regions_.on_transfer_envelope(from, envelope);
@@ -222,13 +223,6 @@ void PeerDoor::on_node_envelope(NodeKey from, const wire::Envelope& envelope) {
     return;
   }
   context_.count(Count::malformed_frames);
-}
-
-bool PeerDoor::parted() const {
-  // Sessions of strangers, and of nodes that are gone, have no end of their own.
-  return std::all_of(sessions_.begin(), sessions_.end(), [this](const auto& entry) {
-    return entry.second.parted || !links_.stays(entry.second.node.key);
-  });
 }
 
 void PeerDoor::tell_credit(std::uint32_t connection, Session& session) {
@@ -346,6 +340,7 @@ void PeerDoor::open(std::uint32_t connection, const wire::Hello& hello) {
              core::CreditGrant(context_.config.peer_credit, kPeerCreditBytes)};
   session.told = session.credited = context_.now;
   session.takes_reports = hello.pressure;
+  session.close = hello.close;
   welcome(connection, session);
   context_.listener->on_traffic(node.key);
 }
@@ -355,6 +350,7 @@ void PeerDoor::welcome(std::uint32_t connection, const Session& session) {
   answer.session = session.number;
   answer.lifecycle = answer.transfer = true;
   answer.pressure = session.takes_reports;
+  answer.close = session.close;
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;

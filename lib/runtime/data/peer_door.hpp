@@ -12,7 +12,7 @@
 #include <unordered_map>
 
 #include "core/delivery/credit.hpp"
-#include "runtime/routing/topology.hpp"
+#include "runtime/close/peer_closer.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {
@@ -21,7 +21,8 @@ class PeerDoor {
  public:
   static constexpr std::size_t kSessionsMax = 1024;
 
-  PeerDoor(DataContext& context, const RoutingParts& parts, Router& router, Topology& topology)
+  PeerDoor(DataContext& context, const RoutingParts& parts, Router& router, Topology& topology,
+           PeerCloser& closer)
       : context_(context),
         links_(parts.links),
         clients_(parts.sessions),
@@ -29,14 +30,13 @@ class PeerDoor {
         regions_(parts.regions),
         gauge_(parts.gauge),
         router_(router),
-        topology_(topology) {}
+        topology_(topology),
+        closer_(closer) {}
 
   void on_frame(std::uint32_t connection, std::string_view frame);
   // Ends the sessions of a dead node: nothing that it still sends counts.
   void close(NodeKey node);
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
-  // Whether everybody who has a session here has said goodbye on it.
-  [[nodiscard]] bool parted() const;
   // At the end of a pass: reports changes of pressure to the nodes whose tells met it.
   void review() {
     if (!pressed_.empty()) review_all();
@@ -51,8 +51,8 @@ class PeerDoor {
     std::uint64_t number = 0;
     std::uint64_t expected = 1;  // number of the next envelope
     core::CreditGrant credit{0, 0};
-    Time told{};          // the pass in which its traffic was last reported
-    bool parted = false;  // it asks for nothing more, but may still answer
+    Time told{};  // the pass in which its traffic was last reported
+    bool close = false;
     Time credited{};
     bool takes_reports = false;
     core::PressedTargets pressed{Pressure::high};
@@ -85,6 +85,7 @@ class PeerDoor {
   PressureGauge& gauge_;
   Router& router_;
   Topology& topology_;
+  PeerCloser& closer_;
   std::unordered_map<std::uint32_t, Session> sessions_;  // by connection; never iterated
   std::map<NodeKey, std::uint32_t> connections_;
   std::set<std::uint32_t> pressed_;  // connections, which may have ended

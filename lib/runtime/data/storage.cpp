@@ -10,7 +10,11 @@ namespace shardbus::runtime {
 Storage::Storage(DataPlane& plane) : entities_(plane.parts().entities) {
   DataParts& parts = plane.parts();
   const auto tell = std::bind_front(&DataPlane::tell, &plane);
-  const auto ask = std::bind_front(&DataPlane::ask, &plane);
+  const auto ask = [&plane](const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+    const std::uint64_t slot = plane.ask(message, timeout, std::move(done));
+    if (Asks::Ask* const open = plane.parts().asks.slots().find(slot))
+      open->origin.background = true;
+  };
   if (plane.config().store.custom != nullptr)
     durable_ = std::make_unique<DurableRuntime>(entities_, parts.catalog, parts.links, ask);
   if (plane.config().remember.custom != nullptr)

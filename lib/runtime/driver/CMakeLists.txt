@@ -1,1 +1,1 @@
-shardbus_module(control SOURCES downing_lease.cpp driver.cpp shutdown.cpp stored_maps.cpp)
+shardbus_module(control SOURCES downing_lease.cpp driver.cpp graceful_stop.cpp stored_maps.cpp)

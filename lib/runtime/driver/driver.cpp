@@ -101,11 +101,12 @@ void Driver::on_hosted_types(Time now, std::vector<HostedType> types) {
   if (started()) control_->on_hosted_types(now, config_.hosts);
 }
 
-void Driver::leave(Time now) {
-  leaving_ = true;
-  port_.run([](DataPlane& plane) { plane.cluster().begin_leave(); });
-  if (!started()) return port_.on_left();
-  control_->leave(now);
+void Driver::leave(Time now, StopStage stage) {
+  stage_ = stage;
+  if (!std::exchange(synced_.leave_begun, true))
+    port_.run([](DataPlane& plane) { plane.cluster().begin_leave(); });
+  if (started()) return control_->leave(now, stage);
+  sync_standing(true);
 }
 
 // --- outputs ---
@@ -122,6 +123,7 @@ void Driver::step(Time now) {
   sync_lease();
   measure(now);
   send_workers_away();
+  if (leaving()) sync_standing(false);
 }
 
 Time Driver::next_deadline() const {
@@ -175,7 +177,7 @@ void Driver::apply(control::ControlOutput& output) {
       [](control::Event&) {},  // only observed
       [this](control::LeaveDone&) {
         synced_.side_due = {};  // no later step would withdraw it
-        port_.on_left();
+        sync_standing(true);
       },
       [this](control::DownSelf& o) {
         removed_ = true;
@@ -284,6 +286,15 @@ void Driver::sync_lease() {
   port_.run([until](DataPlane& plane) { plane.cluster().set_strict_until(until); });
 }
 
+// A node is not in the set that proposes its removal, but it has handed over by then.
+void Driver::sync_standing(bool left) {
+  Standing standing = started() ? control_->standing() : Standing{.leaving = true};
+  standing.left = left || synced_.standing.left;
+  standing.handed_over |= standing.left || synced_.standing.handed_over;
+  if (std::exchange(synced_.standing, standing) == standing) return;
+  port_.run([standing](DataPlane& plane) { plane.cluster().set_standing(standing); });
+}
+
 void Driver::measure(Time now) {
   if (now < synced_.busy_due || !control_->wants_busy()) return;
   synced_.busy_due = now + kBusyInterval;
@@ -303,7 +314,7 @@ void Driver::send_workers_away() {
 void Driver::rejoin(Time now, std::uint64_t seed) {
   if (started() && control_->joined_at() != kNever) {
     config_.probation = damper_.on_removed(control_->joined_at(), now);
-    if (config_.probation > Duration::zero() && !leaving_) {
+    if (config_.probation > Duration::zero() && !leaving()) {
       port_.observe(control::Event{control::Severity::warn, "membership.flapping",
                                    "removed again; takes shards only after " +
                                        to_text(config_.probation) +
@@ -324,7 +335,7 @@ void Driver::rejoin(Time now, std::uint64_t seed) {
   synced_ = {};
   removed_ = false;
   start(now, false);
-  if (leaving_) leave(now);
+  if (stage_) leave(now, *stage_);
 }
 
 }  // namespace shardbus::runtime

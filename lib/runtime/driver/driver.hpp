@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,8 +46,9 @@ class Driver {
   // One of `former_members` answered WHO.
   void on_former_member(Time now, const wire::Here& here);
   void on_hosted_types(Time now, std::vector<HostedType> types);
-  // Begins a graceful leave, which later incarnations continue. Ends in DriverPort::on_left.
-  void leave(Time now);
+  // Begins a graceful leave, which later incarnations continue, or changes its stage. The data
+  // plane is told the node's Standing from then on.
+  void leave(Time now, StopStage stage = StopStage::none);
 
   // Lets the control plane decide, and applies the result.
   void step(Time now);
@@ -65,7 +67,7 @@ class Driver {
   [[nodiscard]] const std::vector<std::string>& former_members() const {
     return healer_.addresses();
   }
-  [[nodiscard]] bool leaving() const { return leaving_; }
+  [[nodiscard]] bool leaving() const { return stage_.has_value(); }
   // The end of the lease for strict types, as last given to the data plane.
   [[nodiscard]] Time strict_until() const { return synced_.strict_until; }
 
@@ -81,6 +83,8 @@ class Driver {
     Time busy_due{};
     Time strict_until{};
     std::vector<std::string> only_here;
+    bool leave_begun = false;
+    Standing standing;
   };
 
   void apply_outputs();
@@ -94,6 +98,7 @@ class Driver {
   void sync_fingerprints();
   void sync_side(Time now);
   void sync_lease();
+  void sync_standing(bool left);
   void measure(Time now);
   void send_workers_away();
 
@@ -113,7 +118,7 @@ class Driver {
   Time lost_side_until_{};
   std::string removal_reason_;
   bool removed_ = false;
-  bool leaving_ = false;
+  std::optional<StopStage> stage_;
 };
 
 }  // namespace shardbus::runtime

@@ -29,8 +29,6 @@ class DriverPort {
 
   // Sees each output before it is applied, for logs and traces.
   virtual void observe(const control::ControlOutput& output) = 0;
-  // The node has no shards and is no member any more: a Shutdown can begin.
-  virtual void on_left() = 0;
 };
 
 }  // namespace shardbus::runtime

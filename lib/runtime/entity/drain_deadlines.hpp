@@ -16,6 +16,8 @@ class DrainDeadlines {
   void leave_by(Time deadline);
   // Whether shards must go even without their faulty entities, so that the others survive.
   [[nodiscard]] bool forced() const { return context_.now >= forced_from_; }
+  // When the work has to end, so that the rest of the stop fits its deadline.
+  [[nodiscard]] Time cutoff() const { return cutoff_; }
 
   void begin(EntityShard& shard) const;
   [[nodiscard]] Time due(const EntityShard& shard) const;

@@ -180,30 +180,29 @@ bool Links::send_control(NodeKey node, const ControlMessage& message) {
   return send_raw(node, envelope);
 }
 
+void Links::signal(NodeKey node, wire::Kind kind) {
+  std::string envelope;
+  wire::encode_empty(envelope, kind);
+  send_ack(node, envelope);
+}
+
+void Links::end_calls(NodeKey node) {
+  if (Link* const link = find(node)) link->closing = true;
+}
+
 void Links::say_goodbye(NodeKey node) {
   Link* link = find(node);
-  if (link == nullptr || std::exchange(link->closing, true)) return;
-  repeat_goodbye(node);
+  if (link == nullptr || std::exchange(link->said_goodbye, true)) return;
+  link->closing = true;
+  signal(node, wire::Kind::goodbye);
 }
 
-void Links::repeat_goodbye(NodeKey node) {
-  std::string goodbye;
-  wire::encode_empty(goodbye, wire::Kind::goodbye);
-  (void)send_raw(node, goodbye);
-}
-
-void Links::say_goodbye() {
-  for (auto& [node, link] : links_) say_goodbye(node);
-  flush();
-}
-
-bool Links::parted() const {
-  return std::all_of(links_.begin(), links_.end(), [](const auto& entry) {
-    const Link& link = entry.second;
-    const bool unsent = std::any_of(link.waiting.begin(), link.waiting.end(),
-                                    [](const auto& one) { return is_message(one.sort); });
-    return link.parted || (!link.ready() && !unsent);
-  });
+std::vector<NodeKey> Links::members() const {
+  std::vector<NodeKey> keys;
+  for (const auto& [key, link] : links_) {
+    if (link.stays()) keys.push_back(key);
+  }
+  return keys;
 }
 
 void Links::flush() {
@@ -245,7 +244,7 @@ void Links::greet(Link& link) {
   hello.cluster = context_.config.cluster;
   hello.role = wire::Role::node;
   hello.node = context_.config.self;
-  hello.lifecycle = hello.transfer = hello.pressure = true;
+  hello.lifecycle = hello.transfer = hello.pressure = hello.close = true;
   hello.to = link.node.key;
   hello.max_batch = wire::kBatchMax;
   std::string frame;
@@ -322,7 +321,7 @@ void Links::on_envelope(Link& link, const wire::Envelope& envelope) {
     case wire::Kind::no_session:
       // The other side restarted, or the connection was replaced behind our back.
       if (link.greeting()) return;
-      if (link.closing) {
+      if (link.said_goodbye) {
         link.parted = true;
         return;
       }
@@ -372,6 +371,7 @@ void Links::on_welcome(Link& link, const wire::Welcome& welcome) {
   link.session = welcome.session;
   link.lacks_lifecycle = !welcome.lifecycle;
   link.transfers = welcome.transfer;
+  link.closes = welcome.close;
   link.window = link.granted = link.streams_end = welcome.credit.bytes;
   link.sequence = 0;
   const NodeKey node = link.node.key;
@@ -382,7 +382,7 @@ void Links::on_welcome(Link& link, const wire::Welcome& welcome) {
   std::move(waited.begin(), waited.end(), std::back_inserter(link.waiting));
   pump(link);
   events_->on_link_ready(node);
-  if (link.closing) repeat_goodbye(node);  // the older session may have lost it
+  if (link.said_goodbye) signal(node, wire::Kind::goodbye);  // the older session may have lost it
 }
 
 void Links::tick() {
@@ -403,7 +403,7 @@ void Links::tick(Link& link) {
   if (link.hello_due(context_.now)) greet(link);
   if (!link.ready()) return;
   // In its place in the order: a ping that overtakes what waits in the batch leaves a gap there.
-  if (!link.closing && link.blocked.empty() &&
+  if (!link.said_goodbye && link.blocked.empty() &&
       context_.now >= link.ping_at(context_.config.ping_interval)) {
     const std::size_t before = start(link);
     wire::encode_empty(link.batch, wire::Kind::ping);

@@ -43,6 +43,18 @@ class Links {
   explicit Links(DataContext& context) : context_(context) {}
   void set_events(LinkEvents& events) { events_ = &events; }
   [[nodiscard]] GoneNodes& gone() { return gone_; }
+  // Those of them that completed the acknowledged close.
+  [[nodiscard]] GoneNodes& closed() { return closed_; }
+  // Whether its WELCOME had the `close` feature; nothing before the first.
+  [[nodiscard]] std::optional<bool> closes(NodeKey node) {
+    const Link* const link = find(node);
+    return link == nullptr ? std::nullopt : link->closes;
+  }
+  // 0 unless the link is ready.
+  [[nodiscard]] std::uint64_t session(NodeKey node) {
+    const Link* const link = find(node);
+    return link == nullptr ? 0 : link->session;
+  }
   // Whether its WELCOME came without that feature.
   [[nodiscard]] bool lacks_lifecycle(NodeKey node) {
     const Link* const link = find(node);
@@ -123,11 +135,15 @@ class Links {
 
   void flush();
   void flush(NodeKey node);
-  // The last word on a link: from then on only answers to what the other side asked.
+  // An envelope without a body, behind all that was sent before. It is never refused.
+  void signal(NodeKey node, wire::Kind kind);
+  // From now on the link takes only answers and control messages.
+  void end_calls(NodeKey node);
+  // The same with a GOODBYE, for a node without the `close` feature.
   void say_goodbye(NodeKey node);
-  // The same on every link; `parted` once all have answered it, or are broken with nothing to send.
-  void say_goodbye();
-  [[nodiscard]] bool parted() const;
+  // Whether it has acknowledged that, or a DONE.
+  [[nodiscard]] bool parted(NodeKey node) const { return links_.at(node).parted; }
+  [[nodiscard]] std::vector<NodeKey> members() const;
   // Whether the link was opened to stay: to a member.
   [[nodiscard]] bool stays(NodeKey node) const {
     const auto found = links_.find(node);
@@ -189,14 +205,15 @@ class Links {
     std::uint64_t sequence = 0;  // envelopes put into frames so far
     bool dirty = false;
     bool lacks_lifecycle = false;
-    std::optional<bool> transfers;
+    std::optional<bool> transfers, closes;
     PressureNotices notices;
     // Credit in bytes: the first grant, the highest, and the one that confirms the last stream
     // item.
     std::uint64_t window = 0, granted = 0, streams_end = 0;
     Time streams_advanced{};
-    bool closing = false;  // we said goodbye: only answers go out now
-    bool parted = false;   // and the other side has heard it
+    bool closing = false;  // see end_calls
+    bool said_goodbye = false;
+    bool parted = false;
     std::deque<Waiting> waiting;
     struct Total {
       std::size_t number = 0;  // without replies
@@ -221,7 +238,6 @@ class Links {
     }
     return link.batch.size();
   }
-  void repeat_goodbye(NodeKey node);
   bool commit(Link& link, std::size_t before, Sort sort);
   void take(Link& link, std::size_t before, Sort sort);
   [[nodiscard]] QueueSize limit_of(Sort sort) const;
@@ -249,7 +265,7 @@ class Links {
 
   DataContext& context_;
   LinkEvents* events_ = nullptr;
-  GoneNodes gone_;
+  GoneNodes gone_, closed_;
   std::map<NodeKey, Link> links_;
   Link* last_ = nullptr;  // most envelopes of a burst go to few nodes
   std::vector<NodeKey> dirty_;

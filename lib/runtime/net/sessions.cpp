@@ -82,6 +82,23 @@ void Sessions::send_raw(std::uint64_t number, std::string_view envelope) {
   commit(*session);
 }
 
+void Sessions::signal(FrontSession& session, wire::Kind kind) {
+  (void)begin(session);
+  wire::encode_empty(session.batch, kind);
+  commit(session);
+}
+
+void Sessions::drain(FrontSession& session) {
+  if (!session.closing.drain()) return;
+  closing_[session.number] = &session;
+  signal(session, wire::Kind::drain);
+}
+
+bool Sessions::has_unread(const FrontSession& session) const {
+  return session.unsent.empty() ? context_.wire->front_is_behind(session.connection)
+                                : !context_.wire->front_is_gone(session.connection);
+}
+
 void Sessions::send_clock(const FrontSession& session, bool flush) {
   const auto now = static_cast<std::uint64_t>(context_.config.test->unix_ms.load());
   std::string envelope;
@@ -204,7 +221,7 @@ bool Sessions::any_flooded() const {
 // the credit of before. Renewed with every envelope, credit would never refuse a flood. False:
 // later.
 bool Sessions::renew_credit(FrontSession& session) {
-  if (session.implicit || closed_) return true;
+  if (session.implicit || (closed_ && !session.close)) return true;
   // A worker's credit also carries the calls that its open asks are waiting for.
   const bool at_once = session.calls && session.role == wire::Role::worker;
   if (at_once || session.excused > session.in_flight) session.excused = session.in_flight;
@@ -220,7 +237,7 @@ bool Sessions::renew_credit(FrontSession& session) {
   Pressure level = session.takes_reports ? Pressure::none : session.pressed.level();
   // A worker's replies need the same credit, and may be what relieves the pressure.
   if (session.role == wire::Role::worker) level = std::min(level, Pressure::high);
-  const bool stops = leaving_ && session.role != wire::Role::worker;
+  const bool stops = scope_ >= DrainScope::clients && session.role != wire::Role::worker;
   if (level >= (stops ? Pressure::high : Pressure::full)) return false;
   const Duration waited = context_.now - session.renewed;
   if ((level != Pressure::none && waited < kSlowPatience) ||
@@ -289,6 +306,7 @@ std::vector<std::string> Sessions::close(FrontSession& session) {
   last_ = nullptr;
   std::erase(dirty_, session.number);
   behind_.erase(session.number);
+  closing_.erase(session.number);
   const auto named = by_sender_.find(session.sender);
   if (named != by_sender_.end() && named->second == &session) by_sender_.erase(named);
   by_number_.erase(session.number);

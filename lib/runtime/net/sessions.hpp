@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/access/rate_limit.hpp"
+#include "core/delivery/close_handshake.hpp"
 #include "core/delivery/credit.hpp"
 #include "core/delivery/pressed_targets.hpp"
 #include "runtime/net/links.hpp"
@@ -20,6 +21,9 @@ namespace shardbus::runtime {
 
 inline constexpr std::string_view kImplicitAsksFull =
     "a client without a handshake may have 64 open asks; send HELLO to get more credit";
+
+// Whose sessions a leaving node closes. A mobile client knows another node.
+enum class DrainScope : std::uint8_t { none, mobile_clients, clients, all };
 
 struct FrontSession {
   // The credit of a session at a time: normally, and under high pressure.
@@ -61,6 +65,7 @@ struct FrontSession {
   bool clock = false;
   bool workers = false;
   bool slots = false;
+  bool close = false;
   // The node could no longer pass a tell on. Answering a later PING or ask would confirm it.
   bool told_too_late = false;
   Duration max_pause{};
@@ -97,7 +102,12 @@ struct FrontSession {
   Time heard{};
   Time renewed{};                // its credit
   core::PressedTargets pressed;  // by its tells; asks keep their share of the credit anyway
-  std::uint32_t tag = 0;  // see wire::client_tag; the same on every node if it has a `sender`
+  std::uint32_t tag = 0;    // see wire::client_tag; the same on every node if it has a `sender`
+  std::uint32_t gated = 0;  // messages that wait for a commit
+  DrainScope drained_in = DrainScope::all;
+  core::LeavingEnd closing;
+  std::uint64_t barrier = 0;  // the round that its FIN waits for
+  Time called{};              // its last message since the node's GOODBYE
 };
 
 class Sessions {
@@ -162,12 +172,24 @@ class Sessions {
 
   // Whether this pass leaves messages in the socket.
   void set_backlog(bool backlog) { backlog_ = backlog; }
-  // The node is about to stop, so tells that would have to wait should go elsewhere.
-  void begin_goodbye() { leaving_ = true; }
-  // The node can pass nothing on any more. What waits for credit stays with its sender, which sends
-  // it elsewhere when the session ends.
-  void end_credit() { closed_ = true; }
-  [[nodiscard]] bool credit_ended() const { return closed_; }
+  [[nodiscard]] bool backlog() const { return backlog_; }
+
+  // --- closing ---
+  // False: the scope was that wide already.
+  bool widen(DrainScope scope) { return std::exchange(scope_, std::max(scope_, scope)) < scope; }
+  [[nodiscard]] DrainScope scope() const { return scope_; }
+  // Sends DRAIN once. The session must have the feature.
+  void drain(FrontSession& session);
+  // Those that have had DRAIN, by number.
+  [[nodiscard]] const std::map<std::uint64_t, FrontSession*>& closing() const { return closing_; }
+  // Sends an envelope without a body.
+  void signal(FrontSession& session, wire::Kind kind);
+  // Whether output waits for a client that is still connected. It makes system calls.
+  [[nodiscard]] bool has_unread(const FrontSession& session) const;
+  // Sessions without the feature get no more credit, and their calls are refused.
+  void end_calls() { closed_ = true; }
+  [[nodiscard]] bool calls_ended() const { return closed_; }
+
   void flush();
   [[nodiscard]] Time next_deadline() const { return std::min(retry_, table_due_); }
   // When to offer unsent frames to a socket that is draining.
@@ -187,7 +209,8 @@ class Sessions {
   FrontSession* last_ = nullptr;
   std::vector<std::uint64_t> dirty_;
   bool backlog_ = false;
-  bool leaving_ = false;
+  std::map<std::uint64_t, FrontSession*> closing_;
+  DrainScope scope_ = DrainScope::none;
   bool closed_ = false;
   Time retry_ = kNever;
   Time next_send_ = kNever;

@@ -101,10 +101,6 @@ void ControlLoop::keep_pulse() {
   }
 }
 
-void ControlLoop::leave() {
-  (void)post(Leave{});
-}
-
 // --- from the data plane ---
 
 // False: not taken. Messages of nodes are repeated until answered, so a full inbox costs them time
@@ -170,9 +166,6 @@ void ControlLoop::loop() {
     report_placement();
     const Time now = transport::now();
     driver_.step(now);
-    if (driver_.in_cluster()) was_member_ = true;
-    if (driver_.leaving() && driver_.in_cluster())
-      leaves_last_ = driver_.control().members().members.size() == 1;
     if (driver_.removed()) rejoin();
     const std::shared_ptr<const ClusterView> current = view();
     history_.observe(now, current);
@@ -261,13 +254,8 @@ void ControlLoop::take(BusyReport& input) {
   if (driver_.started()) driver_.control().on_busy(transport::now(), std::move(input));
 }
 
-void ControlLoop::take(Leave& input) {
-  (void)input;
-  driver_.leave(transport::now());
-}
-
-void ControlLoop::take(Working& input) {
-  if (driver_.started()) driver_.control().set_working(transport::now(), input.working);
+void ControlLoop::take(StopStage stage) {
+  driver_.leave(transport::now(), stage);
 }
 
 // What only members can do. It says why this node cannot, rather than whom it does not know.
@@ -525,19 +513,6 @@ std::string ControlLoop::with_names(const std::string& text) const {
     if (!name.starts_with('#')) result += "(" + name + ")";
   }
   return result;
-}
-
-void ControlLoop::on_left() {
-  {
-    const std::lock_guard lock(mutex_);
-    left_ = true;
-  }
-  left_signal_.notify_all();
-}
-
-bool ControlLoop::wait_left(Time until) {
-  std::unique_lock lock(mutex_);
-  return left_signal_.wait_for(lock, until - transport::now(), [this] { return left_; });
 }
 
 // A node that lost its place starts again as a new incarnation: nothing of the old one goes on.

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -59,18 +58,10 @@ class ControlLoop final : public DataListener, private DriverPort {
   // After `stop`, the thread only advances the link's pulse. Without that, a pass would not see its
   // time slice end, and would work off a whole backlog. Call this once the link has stopped.
   void join();
-  // Asks for a graceful exit: shards go first, then the membership.
-  void leave();
-  // See ControlPlane.
-  void set_working(bool working) { (void)post(Working{working}); }
-  // Whether the node is leaving, and no other member is left.
-  [[nodiscard]] bool leaves_last() const { return leaves_last_.load(); }
-  // Waits until that is done; false if `until` came first.
-  bool wait_left(Time until);
+  // See Driver.
+  void leave(StopStage stage) { (void)post(stage); }
   // After the keyring has changed: ends the gossip connections of removed keys.
   void close_revoked() { (void)post(Revoked{}); }
-  // Whether this node was ever a member of a cluster.
-  [[nodiscard]] bool was_member() const { return was_member_; }
 
   // --- DataListener, from within passes ---
   void on_control(NodeKey from, ControlMessage message) override;
@@ -97,13 +88,8 @@ class ControlLoop final : public DataListener, private DriverPort {
   struct Hosted {
     std::vector<HostedType> types;
   };
-  struct Leave {};
-  struct Working {
-    bool working;
-  };
   struct Revoked {};
-  using Input =
-      std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave, Working, Revoked, BusyReport>;
+  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, StopStage, Revoked, BusyReport>;
 
   // --- DriverPort ---
   void run(Work work) override;
@@ -113,7 +99,6 @@ class ControlLoop final : public DataListener, private DriverPort {
   void unsubscribe(NodeKey node) override;
   void probe(const NodeInfo& node) override;
   void observe(const control::ControlOutput& output) override;
-  void on_left() override;
 
   void loop();
   void keep_pulse();
@@ -127,8 +112,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(Hosted& input);
   void take(BusyReport& input);
   void take(AdminCall& input);
-  void take(Leave& input);
-  void take(Working& input);
+  void take(StopStage stage);
   void take(Revoked& /*input*/) { gossip_.close_revoked(); }
   void read_gossip();
   void read_probes();
@@ -190,10 +174,6 @@ class ControlLoop final : public DataListener, private DriverPort {
   std::atomic<bool> stopping_{false};
   std::atomic<bool> looping_{false};
   std::atomic<bool> pulsing_{true};
-  std::atomic<bool> leaves_last_{false};
-  std::atomic<bool> was_member_{false};
-  std::condition_variable left_signal_;
-  bool left_ = false;  // guarded by mutex_
   std::thread thread_;
 };
 

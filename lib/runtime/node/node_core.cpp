@@ -502,9 +502,19 @@ std::thread NodeCore::leave_async(milliseconds deadline, UniqueFunction<void(Sta
 }
 
 Status NodeCore::leave_by(Time deadline) {
-  GracefulStop leave({*link_, *control_, log_, senders_, stopped_}, deadline, before_leave_);
-  if (!stopped()) leave.run();
-  return halt(&leave);
+  bool done = stopped();
+  if (!done) link_->slice_inbox();
+  while (!done && !stopped()) {
+    link_->run_and_wait([&](DataPlane& plane) {
+      if (stopped()) return;
+      const GracefulStop::Progress progress = graceful_.step(plane, deadline);
+      if (std::exchange(stage_, progress.stage) != progress.stage) control_->leave(progress.stage);
+      senders_ = progress.senders;
+      done = progress.done;
+    });
+    if (!done) std::this_thread::sleep_for(GracefulStop::kStepInterval);
+  }
+  return halt(&graceful_);
 }
 
 void NodeCore::stop() {
@@ -517,7 +527,9 @@ void NodeCore::stop() {
 
 Status NodeCore::halt(const GracefulStop* leave) {
   const std::lock_guard lock(halting_);  // who comes second waits for the end, too
-  if (remembered_ != nullptr && control_ != nullptr) (void)flush(milliseconds(500));
+  // A graceful stop has waited for its store already.
+  if (leave == nullptr && remembered_ != nullptr && control_ != nullptr)
+    (void)flush(milliseconds(500));
   if (stopped_.exchange(true)) return halted_;
   readiness_.close();
   if (control_ != nullptr) control_->stop();

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "observe/log.hpp"
+#include "runtime/driver/graceful_stop.hpp"
 #include "runtime/node/blocking_pool.hpp"
 #include "runtime/node/control_loop.hpp"
-#include "runtime/node/graceful_stop.hpp"
 #include "runtime/node/handler_threads.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/memory_watch.hpp"
@@ -100,8 +100,8 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   BlockingPool store_calls_{1};
   std::mutex hosted_mutex_;
   std::vector<EntityType> hosted_;  // guarded by hosted_mutex_; for a new incarnation
-  std::shared_ptr<GracefulStop::Baseline> before_leave_ =
-      std::make_shared<GracefulStop::Baseline>();
+  GracefulStop graceful_;           // used within passes, and shared by leaves that overlap
+  std::optional<StopStage> stage_;  // likewise; as last given to the control loop
   std::mutex halting_;
   Status halted_{Errc::stopped, "the node was stopped before its leave had ended"};  // by halting_
   std::atomic<bool> stopped_{false};

@@ -141,15 +141,32 @@ void HeldQueues::expire_held() {
   end(over);
 }
 
-std::size_t HeldQueues::tells() const {
-  std::size_t count = 0;
-  for (const Type& type : shards_.types()) {
-    for (const Shard& shard : type.shards) {
-      for (const HeldMessage& held : shard.held)
-        count += wire::own_envelope(held.envelope).kind == wire::Kind::tell ? 1 : 0;
+std::size_t HeldQueues::tells(bool with_unknown_types) const {
+  return static_cast<std::size_t>(std::ranges::count_if(messages(), [&](const wire::Message& one) {
+    return one.kind == wire::Kind::tell && (with_unknown_types || !unknown_.contains(one.type));
+  }));
+}
+
+std::size_t HeldQueues::refuse_unroutable() {
+  if (held_total_ == 0) return 0;
+  const std::size_t before = tells();
+  std::vector<HeldMessage> over;
+  const auto take = [&](HeldMessages& queue) {
+    for (HeldMessage& held : std::exchange(queue, {})) {
+      took_out(held);
+      if (held.ends_in != Errc::no_such_type) held.ends_in = Errc::stopped;
+      over.push_back(std::move(held));
+    }
+  };
+  for (auto& [type, queue] : unknown_) take(queue);
+  for (Type& type : shards_.types()) {
+    for (Shard& shard : type.shards) {
+      if (shard.route.fence_id() == 0) take(shard.held);
     }
   }
-  return count;
+  const std::size_t refused = before - tells();
+  end(over);
+  return refused;
 }
 
 std::vector<wire::Message> HeldQueues::messages() const {

@@ -32,9 +32,12 @@ class HeldQueues {
   void expire_held();
   void drop_held_tells(Errc code);
   void drop_tells_for_unknown_types();
+  // For a node that will learn of no more owners: ends all that does not wait for a fence in
+  // `stopped`. Returns how many tells to known types were among that.
+  std::size_t refuse_unroutable();
 
   [[nodiscard]] std::size_t size() const { return held_total_; }
-  [[nodiscard]] std::size_t tells() const;  // to known types
+  [[nodiscard]] std::size_t tells(bool with_unknown_types = false) const;
   // Valid until the next change.
   [[nodiscard]] std::vector<wire::Message> messages() const;
   [[nodiscard]] std::size_t bytes() const { return held_bytes_; }

@@ -322,6 +322,7 @@ void Router::on_fence_ok(const wire::FenceOk& answer) {
   const ShardId id = answer.shard.shard;
   const bool known = type != nullptr && id.value < type->slots();
   if (answer.sender != context_.self().value) {
+    if (barrier_) barrier_(answer);
     if (known) on_client_fence_ok(type->shards[id.value], answer);
     if (known && id.value >= type->shard_count) return on_branch_fence_ok(*type, answer);
     return sessions_.on_fence_ok(answer);
@@ -343,6 +344,7 @@ void Router::on_fence_ok(const wire::FenceOk& answer) {
 
 void Router::on_moved(const wire::Moved& moved) {
   const NodeKey owner = moved.entry.owner;
+  if (links_.closed().contains(owner)) return;  // it has passed on all that it got
   if (links_.gone().contains(owner)) {
     if (auto lost = asks_.slots().close(moved.slot)) {
       asks_.fail(std::move(*lost), Errc::unknown_outcome, "the owner's node is gone");
@@ -357,10 +359,9 @@ void Router::on_moved(const wire::Moved& moved) {
 }
 
 Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
-  if (message.type == kDelayType) return Errc::ok;
-  if (message.type == wire::kWatch) {
-    asks_.slots().at(slot).origin.watches = true;
-    watches_(slot, message);
+  if (message.type == kDelayType || message.type == wire::kWatch) {
+    asks_.slots().at(slot).origin.background = true;
+    if (message.type == wire::kWatch) watches_(slot, message);
     return Errc::ok;
   }
   if (message.type != access::kNodeType) return Errc::no_such_type;

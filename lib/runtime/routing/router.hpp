@@ -42,6 +42,9 @@ class Router final : public LocalSender {
   void set_watches(Watches watches) { watches_ = std::move(watches); }
   // Likewise for the `test_` methods of `$node`.
   void set_test_controls(Watches controls) { test_controls_ = std::move(controls); }
+  // Sees the answers to all fences but the router's own.
+  using Barrier = std::function<void(const wire::FenceOk&)>;
+  void set_barrier(Barrier barrier) { barrier_ = std::move(barrier); }
 
   // These get this node's correlation and generation. `client`: the smart client whose message is
   // proxied, or 0; its next fence for the shard takes the same route.
@@ -106,6 +109,7 @@ class Router final : public LocalSender {
   AskTrails trails_;
   ForeignRoutes foreign_;
   Watches watches_, test_controls_;
+  Barrier barrier_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
   Time next_sweep_{};

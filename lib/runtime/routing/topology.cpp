@@ -4,12 +4,6 @@
 
 namespace shardbus::runtime {
 
-namespace {
-
-constexpr Duration kDeparture = std::chrono::seconds(3);
-
-}  // namespace
-
 void Topology::on_link_opened(NodeKey node) {
   asks_.send_early_replies(node);
   for (Type& type : shards_.types()) {
@@ -66,17 +60,16 @@ void Topology::on_link_ready(NodeKey node) {
   }
 }
 
-void Topology::on_departing(NodeKey node) {
-  if (links_.knows(node)) departing_.try_emplace(node, Departure{context_.now + kDeparture});
-}
-
-bool Topology::quiet(NodeKey node) {
-  if (asks_.slots().any([node](const Asks::Ask& ask) { return ask.target == node; })) return false;
+bool Topology::bypass(NodeKey node) {
+  go_past(node);
+  const auto waits = [node](const Asks::Ask& ask) { return ask.target == node; };
+  if (asks_.slots().any(waits)) return false;
   for (const Type& type : shards_.types()) {
     for (const Shard& shard : type.shards) {
       // Without an owner no fence will be sent: what went that way goes before the goodbye.
       const bool fences = shard.route.used() && shard.route.owner() != kNoNode;
       if (shard.route.via() == node && fences) return false;
+      if (shard.region.fences_through(node)) return false;
       // Others may not have heard that the shard left us, and may send through here.
       if (shard.region.passes_to(node) && shard.route.owner() != kNoNode) return false;
       if (shard.region.other() == node && shard.region.state() == RegionState::sending) {
@@ -102,32 +95,12 @@ void Topology::go_past(NodeKey leaver) {
   }
 }
 
-void Topology::part_from_departed() {
-  std::vector<NodeKey> overdue;
-  for (auto& [node, departure] : departing_) {
-    const bool late = context_.now >= departure.deadline;
-    if (!departure.said) go_past(node);
-    if (departure.said) {
-      if (late) overdue.push_back(node);
-    } else if (late || quiet(node)) {
-      departure = {context_.now + kDeparture, true};
-      links_.say_goodbye(node);
-    }
-  }
-  context_.rare.hit_if(!overdue.empty(), Mark::goodbye_overdue);
-  for (const NodeKey node : overdue) on_goodbye(node);
-}
-
-void Topology::on_goodbye(NodeKey node) {
-  if (departing_.erase(node) > 0) on_gone(node, "the owner's node left the cluster");
-}
-
 void Topology::on_gone(NodeKey node, std::string_view why) {
-  departing_.erase(node);
   links_.gone().add(node);
   gone_(node);
   held_.put_back(links_.close(node));
-  asks_.fail_target(node, Errc::unknown_outcome, why);
+  // After a complete close, an ask names that node only because two MOVED arrived out of order.
+  if (!links_.closed().contains(node)) asks_.fail_target(node, Errc::unknown_outcome, why);
   core::Region::Outputs outputs;
   for (Type& type : shards_.types()) {
     for (std::uint32_t i = 0; i < type.slots(); ++i) {
@@ -144,6 +117,7 @@ void Topology::on_gone(NodeKey node, std::string_view why) {
 // A forwarder does not remember whose fences it passed to the dead node, so it tells every peer.
 void Topology::on_death(NodeKey node) {
   on_gone(node, "the owner's node died");
+  if (links_.closed().contains(node)) return;
   router_.on_death(node);
   if (shards_.types().empty()) return;
   wire::FenceOk notice{{shards_.types().front().name, ShardId{0}}, 0, 0, {}, context_.self(), true};

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -32,10 +31,8 @@ class Topology final : public LinkEvents {
   void on_gone(NodeKey node, std::string_view why);
   // As on_gone, for a node that did not leave gracefully: what it was forwarding is lost.
   void on_death(NodeKey node);
-  // A member leaves gracefully. It gets our GOODBYE once nothing of ours passes through it, and is
-  // gone after its own (PROTOCOL.md "Leaving").
-  void on_departing(NodeKey node);
-  void on_goodbye(NodeKey node);
+  // Leads forwarded shards past a leaving node. True: nothing of ours passes through it any more.
+  [[nodiscard]] bool bypass(NodeKey node);
   void on_peer_session_replaced(NodeKey node);
 
   void on_link_opened(NodeKey node) override;
@@ -44,22 +41,9 @@ class Topology final : public LinkEvents {
   void resend_streams(NodeKey node) override;
   void on_link_ready(NodeKey node) override;
 
-  void part_from_departed();
-  // Whether a node that has left the cluster may still be forwarding messages.
-  [[nodiscard]] bool any_departing() const { return !departing_.empty(); }
-  [[nodiscard]] Time next_deadline() const {
-    return departing_.empty() ? kNever : context_.now + milliseconds(5);
-  }
-
  private:
-  struct Departure {
-    Time deadline{};
-    bool said = false;  // our goodbye
-  };
-
   void take_count(Type& type, std::uint32_t shard_count);
   void fail_sent(NodeKey node, std::string_view why);
-  [[nodiscard]] bool quiet(NodeKey node);
   void go_past(NodeKey leaver);
 
   DataContext& context_;
@@ -73,7 +57,6 @@ class Topology final : public LinkEvents {
   Router& router_;
   PartitionOwner& partitions_;
   std::function<void(NodeKey)> gone_;
-  std::map<NodeKey, Departure> departing_;
 };
 
 }  // namespace shardbus::runtime

@@ -73,7 +73,7 @@ void FeedTable::send(Entry& entry, std::uint64_t read, const Outgoing& ask, mill
   const std::uint64_t slot =
       router_.submit_ask(message, context_.recent() + timeout, std::move(on_reply));
   if (Asks::Ask* const open = asks_.slots().find(slot)) {
-    open->origin.watches = true;
+    open->origin.background = true;
     open->origin.admin = ask.method == wire::kWatch;
   }
 }

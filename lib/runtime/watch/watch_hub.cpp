@@ -30,6 +30,11 @@ void WatchHub::wake_sessions() {
     dismiss(*entry, [](const Waiter& waiter) { return waiter.slot == 0; });
 }
 
+void WatchHub::wake(const std::set<std::uint64_t>& sessions) {
+  for (const auto& [key, entry] : entries())
+    dismiss(*entry, [&](const Waiter& waiter) { return sessions.contains(waiter.name.first); });
+}
+
 void WatchHub::advance(Entry& entry) {
   if (context_.has_older_member())
     return end(entry, {Errc::version_mismatch, std::string(kNeedsWatches)});

@@ -17,6 +17,7 @@ class WatchHub final : public FeedTable {
   void withdraw(const FrontSession& session, std::string_view correlation, std::string_view id);
   // Has the watchers of all sessions ask again: under new access rules, or at another node.
   void wake_sessions();
+  void wake(const std::set<std::uint64_t>& sessions);
 
  private:
   struct Relayed : Entry {

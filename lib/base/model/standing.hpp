@@ -1,0 +1,15 @@
+// How far a node's graceful leave has come in the cluster.
+#pragma once
+
+namespace shardbus {
+
+struct Standing {
+  bool leaving = false;
+  bool others_stay = false;  // a reachable member is up and not leaving
+  bool alone = false;        // it is the only member
+  bool handed_over = false;  // it owns no shard, or nobody is left to take one
+  bool left = false;         // it is no member, so it learns of no more tables or deaths
+  friend bool operator==(const Standing&, const Standing&) = default;
+};
+
+}  // namespace shardbus

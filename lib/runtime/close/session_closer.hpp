@@ -1,0 +1,41 @@
+// The node's side of the acknowledged close with clients and workers (CLOSE.md).
+#pragma once
+
+#include "runtime/close/delivery_barrier.hpp"
+#include "runtime/watch/watch_hub.hpp"
+
+namespace shardbus::runtime {
+
+// Guarantees that a session gets FIN_ACK only when its calls cannot be overtaken, and DONE only
+// behind its last reply.
+class SessionCloser {
+ public:
+  SessionCloser(DataContext& context, const RoutingParts& parts, Router& router, WatchHub& watchers)
+      : context_(context),
+        sessions_(parts.sessions),
+        held_(parts.held),
+        watchers_(watchers),
+        barrier_(context, parts, router) {}
+
+  // Sends DRAIN to those sessions, and has new ones of their kind rejected. The scope only grows.
+  void drain(DrainScope scope);
+  // Whether every drained session has sent its FIN, and the calls before that have been routed.
+  [[nodiscard]] bool calls_ended() const;
+  void tick();
+  [[nodiscard]] Time next_deadline() const {
+    return sessions_.closing().empty() ? kNever : context_.now;
+  }
+
+ private:
+  [[nodiscard]] std::set<std::uint32_t> buffered_tags() const;
+  void request_barrier();
+
+  DataContext& context_;
+  Sessions& sessions_;
+  const HeldQueues& held_;
+  WatchHub& watchers_;
+  DeliveryBarrier barrier_;
+  bool put_off_ = false;  // a session within the scope has had no DRAIN yet
+};
+
+}  // namespace shardbus::runtime

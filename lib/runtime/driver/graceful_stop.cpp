@@ -1,0 +1,177 @@
+#include "runtime/driver/graceful_stop.hpp"
+
+#include <algorithm>
+#include <map>
+
+#include "runtime/data/data_plane.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+std::uint64_t uncommitted_changes(DataParts& parts) {
+  std::map<std::string, std::uint64_t> gauges;
+  if (parts.storage != nullptr) parts.storage->add_counters(gauges);
+  return gauges["uncommitted"];
+}
+
+// Whether a caller would notice if this ask ended with the node.
+bool is_awaited(DataParts& parts, const Asks::Ask& ask) {
+  const AskOrigin& origin = ask.origin;
+  if (const Call* const call = origin.call) {  // a caller on this node has a slot of its own
+    const auto is_remote = [&parts](const Caller& caller) {
+      return caller.deadline > parts.context.now && parts.links.knows(NodeKey{caller.address.node});
+    };
+    return !call->from_outbox &&
+           (is_remote(call->caller) || std::ranges::any_of(call->repeats, is_remote));
+  }
+  if (origin.session == 0) return !origin.background;
+  const FrontSession* const session = parts.sessions.find(origin.session);
+  return session != nullptr && !parts.context.wire->front_is_gone(session->connection);
+}
+
+bool buffers_messages(DataParts& parts) {
+  const auto buffers = [](const Shard& shard) { return shard.region.parked() > 0; };
+  return parts.held.tells(true) > 0 ||
+         std::ranges::any_of(parts.shards.types(), [&](const Type& type) {
+           return std::ranges::any_of(type.shards, buffers);
+         });
+}
+
+std::string unread_replies(const Sessions& sessions) {
+  for (const auto& [number, session] : sessions.all()) {
+    if (!sessions.has_unread(*session)) continue;
+    return (session->implicit ? "a client without a handshake"
+                              : "client '" + session->label + "'") +
+           " did not read its replies in time: stop such clients before their node";
+  }
+  return {};
+}
+
+}  // namespace
+
+GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline) {
+  if (progress_.done) return progress_;
+  DataParts& parts = plane.parts();
+  const Time now = parts.context.now;
+  if (asks_until_ == kNever) {
+    asks_until_ = now;
+    earlier_fault_ = parts.entities.faults.last_serial();
+    earlier_lost_tells_ = parts.entities.faults.lost_tells();
+  }
+  deadline_ = std::min(deadline_, deadline);
+  parts.entities.deadlines.leave_by(deadline_);
+  if (parts.standing.handed_over) {
+    waits_for_ = close(plane);
+  } else if (parts.standing.leaving) {
+    hand_over(plane);
+  }
+  // A node that is still a member when it exits would be taken for dead.
+  if (now >= parts.entities.deadlines.cutoff()) progress_.stage = StopStage::none;
+  progress_.done = waits_for_.empty() || now >= deadline_;
+  if (progress_.done && !waits_for_.empty()) give_up(plane);
+  return progress_;
+}
+
+void GracefulStop::hand_over(DataPlane& plane) {
+  DataParts& parts = plane.parts();
+  if (parts.standing.alone) progress_.senders = std::max(progress_.senders, Senders::handlers);
+  // The last clients go only when the work is done, because a handler may be using one of them.
+  if (parts.standing.others_stay) {
+    parts.session_closer.drain(DrainScope::mobile_clients);
+  } else if (!plane.inspect().owes(asks_until_)) {
+    parts.session_closer.drain(DrainScope::clients);
+  }
+  const bool arriving = parts.sessions.scope() >= DrainScope::clients && !calls_ended_;
+  if (arriving) {
+    asks_until_ = parts.context.now;
+    calls_ended_ = parts.session_closer.calls_ended();
+  }
+  const bool working = arriving || plane.inspect().owes(asks_until_);
+  progress_.stage = working ? StopStage::working : StopStage::closing;
+}
+
+std::string_view GracefulStop::finish_work(DataPlane& plane) {
+  DataParts& parts = plane.parts();
+  const bool working = plane.inspect().owes(asks_until_) || plane.inspect().drains() ||
+                       uncommitted_changes(parts) > 0;
+  const bool settled = parts.older_sessions.settle(working);
+  if (working) return "its handlers and commits";
+  const bool gets_owners = parts.standing.others_stay && !parts.standing.left;
+  if (!gets_owners) unroutable_tells_ += parts.held.refuse_unroutable();
+  const bool asked =
+      parts.asks.slots().any([&parts](const Asks::Ask& ask) { return is_awaited(parts, ask); });
+  // The workers of a last node may still answer through ports that they have kept.
+  if (parts.standing.others_stay || !asked) parts.session_closer.drain(DrainScope::all);
+  if (asked) return "the replies to open asks";
+  if (buffers_messages(parts)) return "an owner for its buffered messages";
+  if (!settled || !parts.sessions.closing().empty()) return "its clients and workers";
+  return parts.storage && !parts.storage->closed() ? "its store" : "";
+}
+
+std::string_view GracefulStop::close(DataPlane& plane) {
+  DataParts& parts = plane.parts();
+  progress_.senders = std::max(progress_.senders, Senders::handlers);
+  progress_.stage = std::min(progress_.stage, StopStage::closing);
+  if (!parts.left) {
+    plane.front().say_goodbye();
+    parts.session_closer.drain(DrainScope::clients);
+    // A watch would read again, and so take back each lease that the node releases.
+    parts.watched.close();
+    parts.watchers.close();
+    plane.cluster().give_up_states();
+  }
+  if (const std::string_view work = finish_work(plane); !work.empty()) return work;
+  // If all other members have gone, nobody is left to announce the removal.
+  const bool left = parts.standing.left || parts.links.members().empty();
+  if (!parts.peer_closer.drain(left)) return "other nodes to stop calling through it";
+  progress_.stage = StopStage::none;
+  if (!left) return "its removal from the member set";
+  parts.sessions.end_calls();
+  // One more step, in which the calls that other threads have already made go out.
+  if (std::exchange(progress_.senders, Senders::none) != Senders::none) return "its own calls";
+  return parts.peer_closer.finish() ? "" : "other nodes to acknowledge its close";
+}
+
+void GracefulStop::give_up(DataPlane& plane) const {
+  DataParts& parts = plane.parts();
+  if (!parts.left) {
+    plane.cluster().name_stranded();
+    plane.cluster().give_up_states();
+  } else if (parts.context.cluster_id != 0) {  // nobody relied on a node that never was a member
+    parts.context.listener->log(
+        LogLevel::warn, "membership.left_unheard",
+        "at its deadline, the node was waiting for " + std::string(waits_for_));
+  }
+}
+
+Status GracefulStop::outcome(DataPlane& plane) const {
+  DataParts& parts = plane.parts();
+  std::string text;
+  const auto add = [&text](const std::string& loss) {
+    if (!loss.empty()) text.append(text.empty() ? "" : "; ").append(loss);
+  };
+  if (!parts.standing.handed_over) {
+    add("shards were not handed over within the deadline; raise --leave-timeout, or the deadline "
+        "of leave()");
+  }
+  const MoveFaults& faults = parts.entities.faults;
+  const std::uint64_t unhandled = plane.inspect().owed(asks_until_) + unroutable_tells_ +
+                                  faults.lost_tells() - earlier_lost_tells_;
+  if (unhandled > 0) {
+    add(std::to_string(unhandled) + " of the accepted messages went unhandled: allow more time, " +
+        "or keep another host of their types running");
+  }
+  const std::size_t unanswered =
+      parts.asks.slots().find_all([&](const auto& ask) { return is_awaited(parts, ask); }).size();
+  if (unanswered > 0) {
+    add(std::to_string(unanswered) +
+        " of the accepted asks went unanswered: allow as much time as the longest ask");
+  }
+  if (const std::uint64_t changes = uncommitted_changes(parts); changes > 0)
+    add("the store had not confirmed " + std::to_string(changes) + " of the changes");
+  add(unread_replies(parts.sessions));
+  add(faults.losses_after(earlier_fault_));
+  return text.empty() ? Status() : Status(Errc::timeout, text);
+}
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,58 @@
+// Takes a node through a graceful stop: the handoff, the close of its sessions and links, and its
+// removal from the member set (CLOSE.md).
+//
+// It has no threads, clocks or sockets, so the real node and the simulator share it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/model/cluster.hpp"
+#include "base/time.hpp"
+#include "shardbus/status.hpp"
+
+namespace shardbus::runtime {
+
+class DataPlane;
+
+// Who in this process may still send through a node. It only ever advances.
+enum class Senders : std::uint8_t { all, handlers, none };
+
+// Guarantees that accepted work is finished unless the deadline comes first, and that the outcome
+// counts what was cut. Use it within passes.
+class GracefulStop {
+ public:
+  static constexpr Duration kStepInterval = std::chrono::milliseconds(4);
+
+  // What the caller has to apply after a step.
+  struct Progress {
+    StopStage stage = StopStage::working;  // for Driver::leave
+    Senders senders = Senders::all;
+    bool done = false;
+  };
+
+  // Call it every kStepInterval until it is done. Of several deadlines, the earliest counts. The
+  // plane may be replaced by that of a new incarnation.
+  Progress step(DataPlane& plane, Time deadline);
+  // Call it in the pass that stops the node, so that nothing is accepted after the count.
+  [[nodiscard]] Status outcome(DataPlane& plane) const;
+  // What the last step was waiting for; empty if the stop is complete.
+  [[nodiscard]] std::string_view waits_for() const { return waits_for_; }
+
+ private:
+  void hand_over(DataPlane& plane);
+  std::string_view finish_work(DataPlane& plane);
+  std::string_view close(DataPlane& plane);
+  void give_up(DataPlane& plane) const;
+
+  Progress progress_;
+  std::string_view waits_for_ = "the handoff of its shards";
+  Time deadline_ = kNever;
+  Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
+  bool calls_ended_ = false;
+  // Losses from before the stop are not its outcome.
+  std::uint64_t earlier_fault_ = 0, earlier_lost_tells_ = 0;
+  std::uint64_t unroutable_tells_ = 0;
+};
+
+}  // namespace shardbus::runtime
