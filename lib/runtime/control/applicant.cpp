@@ -115,7 +115,8 @@ void Applicant::on_refusal(const JoinRefused& refusal) {
   // What it is refused for may change: a setting here is another after a restart, one there, too.
   const bool stays = info.retry != Retry::same_call && code != Errc::duplicate_node;
   if (stays) join_at_ = context_.now + kRefusedAgain;
-  outbox_.event(Severity::error, "join.refused", std::string(info.name) + ": " + refusal.text);
+  outbox_.add(
+      Event{Severity::error, "join.refused", std::string(info.name) + ": " + refusal.text, code});
   if (code != Errc::stale_incarnation) return;
   context_.rare.hit(Mark::join_stale);
   outbox_.down_self(refusal.text);

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/model/allocation.hpp"
+#include "shardbus/status.hpp"
 
 namespace shardbus::control {
 
@@ -44,6 +45,7 @@ struct Event {
   Severity severity;
   std::string name;
   std::string text;
+  Errc code = Errc::ok;  // of a refusal
 };
 struct LeaveDone {};
 // Start again with a new incarnation, which is to leave if this one was told to. Nothing follows.

@@ -17,15 +17,9 @@
 
 #include "observe/log.hpp"
 #include "runtime/driver/driver.hpp"
-#include "runtime/node/admin_history.hpp"
-#include "runtime/node/admin_store.hpp"
-#include "runtime/node/admin_views.hpp"
-#include "runtime/node/former_members.hpp"
+#include "runtime/node/admin_desk.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
-#include "runtime/node/refounding.hpp"
-#include "runtime/node/repeats.hpp"
-#include "runtime/node/seeds.hpp"
 #include "runtime/shared/ports.hpp"
 #include "transport/death_probe.hpp"
 #include "transport/gossip_sockets.hpp"
@@ -111,32 +105,16 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(LinkLost& input);
   void take(Hosted& input);
   void take(BusyReport& input);
-  void take(AdminCall& input);
+  void take(AdminCall& input) { admin_.take(input); }
   void take(StopStage stage);
   void take(Revoked& /*input*/) { gossip_.close_revoked(); }
   void read_gossip();
   void read_probes();
-  void probe_former_members();
-  void ask_seeds();
-  void look_for_others();
-  void report_waiting();
-  [[nodiscard]] std::string waits_for() const;
-  void down(const AdminCall& call);
-  void answer_history(const AdminCall& call);
-  void answer_database_plan(const AdminCall& call);
   void steer_databases(const ClusterView& view);
-  bool refuse_outside(const AdminCall& call);
-  [[nodiscard]] std::string with_names(const std::string& text) const;
-  void read_seeds();
-  void take(const Seeds::Answer& answer);
-  void decide_bootstrap();
-  void begin_control(bool bootstrap);
   void rejoin();
   [[nodiscard]] std::shared_ptr<const ClusterView> view() const;
   void report_placement();
-  void tell(LogLevel level, std::string_view event, const std::string& text);
 
-  transport::ZmqContext& context_;
   transport::GossipSockets gossip_;
   Time last_round_{};
   Time catching_up_until_{};
@@ -148,19 +126,10 @@ class ControlLoop final : public DataListener, private DriverPort {
   transport::Wakeup wakeup_;
   transport::DeathProbe death_probe_;
   Driver driver_;  // started once this node knows whom to join
-  Seeds seeds_;
-  Time next_seed_report_{};
-  Time next_seed_look_{};
-  FormerMembers former_members_{context_};
+  ControlLog events_{log_, driver_};
+  Discovery discovery_;
   AdminHistory history_;
-  AdminStore admin_store_{link_};
-  AdminViews admin_views_{link_};
-  bool refused_ = false;  // since the last report on the seeds
-  std::string refusal_;   // by the cluster that it last asked; empty: none
-  Time founded_anew_ = kNever;
-  Repeats repeats_;
-  bool founder_ = false;  // of the cluster that it is in
-  Refounding refounding_;
+  AdminDesk admin_;
   bool placement_reported_ = false;
 
   std::mutex mutex_;
