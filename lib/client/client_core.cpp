@@ -79,7 +79,7 @@ struct ClientCore::Flush {
   std::uint64_t confirmed = 0;  // tells, by then
   bool complete = false;
   std::uint64_t pending = 0, given_up = 0;  // tells
-  ClientPlane::Denials denials;
+  CallOutcomes::Denials denials;
   std::string lockout;
   std::promise<void> ended;
   std::future<void> end = ended.get_future();
@@ -156,7 +156,7 @@ Status ClientCore::tell(const Outgoing& message) {
   const auto tell = [&] {
     const Errc outcome = plane_.tell(message);
     if (outcome != Errc::ok)
-      refusal = {outcome, std::string(plane_.reason_of(outcome, message.type))};
+      refusal = {outcome, std::string(plane_.outcomes().reason_of(outcome, message.type))};
   };
   if (!reactor_.try_run(tell)) {
     ReplyCallback nobody;
@@ -252,8 +252,8 @@ void ClientCore::check_flushes() {
     const bool hopeless = halted_ || !flush->lockout.empty();
     if (!flush->complete && !hopeless && transport::now() < flush->until.load()) return false;
     if (!flush->complete) flush->pending = plane_.pending_tells();
-    flush->given_up = plane_.tells_dropped();
-    flush->denials = plane_.denials();
+    flush->given_up = plane_.outcomes().tells_dropped();
+    flush->denials = plane_.outcomes().denials();
     flush->ended.set_value();
     return true;
   });

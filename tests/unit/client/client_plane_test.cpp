@@ -587,14 +587,14 @@ TEST_P(ClientPlaneTest, FramesThatTheSocketDidNotTakeStayInOrder) {
 TEST_P(ClientPlaneTest, ATellThatNobodyTakesIsCountedAndLogged) {
   EXPECT_EQ(tell("nobody"), Errc::ok);
   advance(4s);
-  EXPECT_EQ(plane_.tells_dropped(), 0U);
+  EXPECT_EQ(plane_.outcomes().tells_dropped(), 0U);
   advance(2s);
-  EXPECT_EQ(plane_.tells_dropped(), 1U);
+  EXPECT_EQ(plane_.outcomes().tells_dropped(), 1U);
   ASSERT_EQ(port_.lines.size(), 1U);
   EXPECT_THAT(port_.lines[0], HasSubstr("delivery.tell_dropped reason=expired type=cart"));
   EXPECT_EQ(tell("another"), Errc::ok);
   pass([&] { plane_.stop("the test stops"); });
-  EXPECT_EQ(plane_.tells_dropped(), 2U);
+  EXPECT_EQ(plane_.outcomes().tells_dropped(), 2U);
   EXPECT_THAT(port_.lines.back(), HasSubstr("reason=stopped"));
 }
 
@@ -603,7 +603,7 @@ TEST_F(SmartClient, TellsWaitBehindAFenceForAsLongAsItsSessionLives) {
   table(b_.key, 2);
   EXPECT_EQ(tell("behind"), Errc::ok);
   advance(20s);
-  EXPECT_EQ(plane_.tells_dropped(), 0U);
+  EXPECT_EQ(plane_.outcomes().tells_dropped(), 0U);
   EXPECT_EQ(plane_.pending_tells(), 2U);
 }
 
