@@ -100,7 +100,7 @@ void AskTable::run_deferred(std::size_t& budget) {
 void AskTable::abandon(Errc code, std::string_view text) {
   // What has not gone out must not go out later: its asks end as not delivered.
   for (const NodeInfo& node : links_.nodes()) {
-    for (const std::string& envelope : links_.take_unsent(node.key)) {
+    for (const std::string& envelope : links_.at(node.key).take_unsent()) {
       const wire::Message message = wire::own_envelope(envelope).message;
       const bool asks = message.kind == wire::Kind::ask;
       asks ? aim({message.correlation.slot}, kNoNode) : refuse(kNoNode, 0, code, message.type);

@@ -29,7 +29,7 @@ void TimedLinkClose::tick() {
       if (late) overdue.push_back(node);
     } else if (topology_.bypass(node) || late) {
       leaver = {context_.now + kLeaverWait, true};
-      links_.say_goodbye(node);
+      links_.at(node).say_goodbye();
     }
   }
   context_.rare.hit_if(!overdue.empty(), Mark::goodbye_overdue);
@@ -46,8 +46,9 @@ bool TimedLinkClose::has_finished(NodeKey node) {
 }
 
 bool TimedLinkClose::finish(NodeKey node) {
-  links_.say_goodbye(node);
-  return is_overdue() || links_.parted(node) || (!links_.is_ready(node) && links_.waiting() == 0);
+  links_.at(node).say_goodbye();
+  return is_overdue() || links_.at(node).parted() ||
+         (!links_.is_ready(node) && links_.backlog().bounded == 0);
 }
 
 bool TimedSessionClose::settle(bool working) {

@@ -5,14 +5,15 @@ namespace shardbus::runtime {
 using core::CloseStep;
 
 bool PeerCloser::has_feature(NodeKey node) const {
-  return peers_.contains(node) || links_.closes(node).value_or(false);
+  const auto& features = links_.at(node).features();
+  return peers_.contains(node) || (features && features->close);
 }
 
 // A session that breaks may lose it, so each new one carries it again.
 void PeerCloser::signal(NodeKey node, Peer& peer, wire::Kind kind) {
-  const std::uint64_t session = links_.session(node);
+  const std::uint64_t session = links_.at(node).session();
   if (session != 0 && std::exchange(peer.sent_in[kind], session) != session)
-    links_.signal(node, kind);
+    links_.at(node).signal(kind);
 }
 
 // The peer may have taken this node's removal as DRAIN. It has fenced its routes by itself.
@@ -66,7 +67,7 @@ bool PeerCloser::finish() {
       all &= older_.finish(node.key);
       continue;
     }
-    if (links_.parted(node.key) || !links_.is_ready(node.key)) continue;
+    if (links_.at(node.key).parted() || !links_.is_ready(node.key)) continue;
     Peer& peer = peers_[node.key];
     if (peer.ours.step() == CloseStep::fin_ack) peer.ours.finish();
     signal(node.key, peer, wire::Kind::done);
@@ -85,7 +86,7 @@ void PeerCloser::tick() {
     }
     if (peer.theirs.step() == CloseStep::drain && topology_.bypass(node)) {
       peer.theirs.finish();
-      links_.end_calls(node);
+      links_.at(node).end_calls();
     }
     if (peer.theirs.step() == CloseStep::fin) signal(node, peer, wire::Kind::fin);
   }

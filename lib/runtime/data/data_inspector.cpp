@@ -70,15 +70,15 @@ DataStatus DataInspector::status() {
   if (parts_.storage) parts_.storage->add_counters(status.counters);
   status.counters["pending_asks"] = parts_.asks.slots().size();
   status.counters["pending_asks_limit"] = config.pending_asks;
-  status.counters["link_waiting"] = parts_.links.waiting();
+  status.counters["link_waiting"] = parts_.links.backlog().bounded;
   const std::uint64_t on_links = std::uint64_t{config.peer_credit} * parts_.links.size();
   status.counters["link_waiting_limit"] = 2 * on_links;
-  status.counters["link_waiting_accepted"] = parts_.links.waiting_accepted();
+  status.counters["link_waiting_accepted"] = parts_.links.backlog().accepted;
   status.counters["link_waiting_accepted_limit"] = most.messages * parts_.links.size();
-  status.counters["link_waiting_streams"] = parts_.links.waiting_streams();
+  status.counters["link_waiting_streams"] = parts_.links.backlog().others;
   status.counters["early_replies"] = parts_.asks.early_replies();
   status.counters["early_replies_limit"] = EarlyReplies::kNumberMax;
-  gauges.add("link_stream_bytes", parts_.links.stream_bytes(),
+  gauges.add("link_stream_bytes", parts_.links.backlog().stream_bytes,
              config.buffered_bytes * parts_.links.size(), most.bytes * parts_.links.size());
   status.counters["sessions"] = parts_.front.size();
   status.counters["sessions_limit"] = config.sessions;

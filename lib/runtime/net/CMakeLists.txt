@@ -1,1 +1,1 @@
-shardbus_module(data HOT links.cpp lost_tells.cpp sessions.cpp)
+shardbus_module(data HOT link_queue.cpp links.cpp lost_tells.cpp peer_link.cpp sessions.cpp)

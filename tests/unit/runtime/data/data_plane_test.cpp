@@ -323,7 +323,7 @@ TEST_F(DataPlaneTest, RoutingKindsUseNoCredit) {
   ask_a(outcome);
   exchange();
   EXPECT_EQ(outcome.error, Errc::ok);
-  EXPECT_EQ(a_.plane->links().waiting(), 0U);
+  EXPECT_EQ(a_.plane->links().backlog().bounded, 0U);
 }
 
 TEST_F(DataPlaneTest, APingDoesNotOvertakeWhatTheSamePassSends) {

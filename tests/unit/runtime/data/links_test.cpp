@@ -59,10 +59,10 @@ TEST_F(LinksTest, AReplyForAnUnknownNodeGoesThroughAnOlderMember) {
   older.incarnation = 0;
   pass(b_, [&] { b_.plane->cluster().connect(older); });
   pass(b_, [&] { b_.plane->parts().asks.answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
-  const std::size_t before = b_.plane->links().waiting_streams();
+  const std::size_t before = b_.plane->links().backlog().others;
   later(1100ms);
   pass(b_);
-  EXPECT_EQ(b_.plane->links().waiting_streams(), before + 1);
+  EXPECT_EQ(b_.plane->links().backlog().others, before + 1);
   EXPECT_EQ(b_.plane->inspect().status().counters["early_replies"], 0U);
   EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 0U);
 }
@@ -76,7 +76,7 @@ TEST_F(LinksTest, AReplyWaitsForANodeThatJustJoined) {
   EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 0U);
   EXPECT_EQ(b_.plane->inspect().status().counters["early_replies"], 1U);
   pass(b_, [&] { b_.plane->cluster().connect(info_of(7)); });
-  EXPECT_EQ(b_.plane->links().waiting_streams(), 1U);
+  EXPECT_EQ(b_.plane->links().backlog().others, 1U);
   // Nobody waits for ever, nor for the dead.
   pass(b_, [&] { b_.plane->cluster().bury(key_of(7)); });
   answer();
@@ -227,7 +227,7 @@ TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswers) {
   Outcome after;
   ask_a(before);
   move(a_, b_);
-  pass(b_, [&] { b_.plane->links().say_goodbye(key_of(1)); });
+  pass(b_, [&] { b_.plane->links().at(key_of(1)).say_goodbye(); });
   move(b_, a_);
   ask_a(after);
   exchange();
@@ -242,7 +242,7 @@ TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswersFences) {
   connect();
   pass(a_, [&] {
     Links& links = a_.plane->links();
-    links.say_goodbye(key_of(2));
+    links.at(key_of(2)).say_goodbye();
     EXPECT_FALSE(links.send(key_of(2), wire::Message{}));
     const wire::FenceOk answer{{"echo", ShardId{1}},   1,         2,
                                TestNode::generation(), key_of(1), false};
@@ -306,7 +306,7 @@ TEST_F(LinksTest, AFullBufferKeepsNoAcknowledgementOut) {
     wire::encode(ack, wire::StreamEnd{{"echo", ShardId{1}}, TestNode::generation(), 3, key_of(1)},
                  wire::Kind::stream_ack);
     links.send_ack(key_of(2), ack);
-    EXPECT_EQ(links.waiting_streams(), 1U);
+    EXPECT_EQ(links.backlog().others, 1U);
   });
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   move(a_, b_);
