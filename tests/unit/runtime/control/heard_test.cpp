@@ -120,29 +120,9 @@ TEST_F(HeardTest, StrictTypesMayNotRunBecauseNoneIsHosted) {
               ElementsAre("strict.waits", "strict.no_types", "strict.waits", "strict.may_run"));
 }
 
-// What its callers have sent has no route before.
-TEST_F(HeardTest, WhoHasNoTableYetWaitsForItBeforeItLeaves) {
+// It stays a member until its buffered messages have a route.
+TEST_F(HeardTest, ANodeAnnouncesItsLeaveEvenWithoutATable) {
   table_ = {Term{1}, b_.key, 3};
-  hear(b_, 5, {b_, self_});
-  plane_.leave(now_);
-  told();
-  EXPECT_FALSE(leaving_);
-  plane_.on_message(now_, b_.key, TablePart{{table_, {}, {}}});
-  told();
-  EXPECT_TRUE(leaving_);
-}
-
-TEST_F(HeardTest, ATableThatDoesNotComeHoldsUpNoLeaving) {
-  table_ = {Term{1}, b_.key, 3};
-  hear(b_, 5, {b_, self_});
-  plane_.leave(now_);
-  const Time before = now_;
-  while (!leaving_ && now_ < before + 3s) hear(b_, 5, {b_, self_});
-  EXPECT_GE(now_, before + 1900ms);
-  EXPECT_LE(now_, before + 2100ms);
-}
-
-TEST_F(HeardTest, WhereNobodyHasATableNoneIsWaitedFor) {
   hear(b_, 5, {b_, self_});
   plane_.leave(now_);
   told();

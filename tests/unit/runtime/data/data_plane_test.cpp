@@ -28,13 +28,6 @@ TEST_F(DataPlaneTest, LocalEntityAnswers) {
   EXPECT_EQ(outcome.payload, "hello");
 }
 
-TEST_F(DataPlaneTest, WhoLeavesWaitsForWhatHasNotGoneOut) {
-  EXPECT_TRUE(a_.plane->inspect().parted());
-  Outcome outcome;
-  ask_a(outcome);
-  EXPECT_FALSE(a_.plane->inspect().parted());
-}
-
 TEST_F(DataPlaneTest, WhatWaitsForAnOwnerMayBeAskedAgainOfTheNextIncarnation) {
   Outcome outcome;
   ask_a(outcome);

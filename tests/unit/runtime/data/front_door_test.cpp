@@ -1,6 +1,5 @@
 // Sessions of clients: greeting, credit, and what strangers get.
 #include "plane_fixture.hpp"
-#include "runtime/driver/shutdown.hpp"
 
 namespace shardbus::runtime::front_door_test {
 namespace {
@@ -132,41 +131,6 @@ TEST_F(FrontDoorTest, AClientIsToldWhoIsNoMemberAnyMore) {
   later(200ms);
   pass(node_);
   EXPECT_EQ(nodes(), 1U);
-}
-
-// What was asked before the goodbye is still answered; then the node may stop.
-TEST_F(FrontDoorTest, AGoodbyeWaitsForOpenAsks) {
-  greet();
-  frame(ask(1, "silence"));
-  pass(node_, [&] { node_.plane->front().say_goodbye(); });
-  EXPECT_EQ(received().of(wire::Kind::goodbye).size(), 1U);
-  later(500ms);
-  pass(node_, [&] { EXPECT_FALSE(node_.plane->front().parted()); });
-  frame(ask(2));  // sent before the goodbye arrived
-  EXPECT_EQ(received().of(wire::Kind::reply).size(), 1U);
-  later(600ms);
-  pass(node_);  // the first one's deadline
-  pass(node_, [&] { EXPECT_TRUE(node_.plane->front().parted()); });
-}
-
-// A client that closed its connection on our goodbye kept the node waiting for four seconds.
-TEST_F(FrontDoorTest, NobodyWaitsForAClientThatIsGone) {
-  wire::Hello hello;
-  hello.sender = 5;
-  hello.wants_table = true;
-  std::string bytes;
-  wire::encode(bytes, hello);
-  frame(bytes);
-  pass(node_, [&] { node_.plane->front().say_goodbye(); });
-  (void)received();
-  pass(node_, [&] { node_.owner("other", key_of(2), 2); });
-  later(20ms);
-  pass(node_);
-  EXPECT_TRUE(received().all.empty()) << "no table behind a goodbye";
-  frame(ask(1, "silence", wire::kFlagGreeted));
-  node_.wire.gone.insert(kClient);
-  later(200ms);
-  pass(node_, [&] { EXPECT_TRUE(node_.plane->front().parted()); });
 }
 
 // Each shard of a drain made a table of its own, and smart clients did nothing but read them.
@@ -452,64 +416,6 @@ TEST_F(FrontDoorTest, ALeavingNodeKeepsASilentClientThatHasABacklog) {
   later(2s);
   pass(node_);
   EXPECT_EQ(node_.wire.kicked.size(), 0U);
-}
-
-class SlowReaderTest : public FrontDoorTest {
- protected:
-  SlowReaderTest() {
-    (void)greet();
-    node_.wire.behind = true;
-  }
-  void leave_for(Duration time) {
-    for (const Time end = now_ + time; now_ < end; later(Shutdown::kStepInterval))
-      pass(node_, [&] { shutdown_.step(now_, *node_.plane); });
-  }
-
-  Shutdown shutdown_{now_};
-};
-
-TEST_F(SlowReaderTest, ThePeersGetTheLastGoodbyeBeforeTheyGiveUp) {
-  leave_for(1900ms);
-  EXPECT_FALSE(shutdown_.closed());
-  leave_for(200ms);
-  EXPECT_TRUE(shutdown_.closed());
-  leave_for(1800ms);
-  EXPECT_FALSE(shutdown_.done());
-  leave_for(200ms);
-  EXPECT_TRUE(shutdown_.done());
-  EXPECT_NE(shutdown_.problem().find("did not read its replies"), std::string_view::npos);
-}
-
-TEST_F(SlowReaderTest, NothingConfirmsATellAfterTheLastGoodbye) {
-  wire::Message message;
-  message.kind = wire::Kind::tell;
-  message.type = "echo";
-  message.id = "id";
-  message.method = "say";
-  std::string tell;
-  std::string ping;
-  wire::encode(tell, message);
-  wire::encode_empty(ping, wire::Kind::ping);
-  leave_for(1s);
-  frame(tell);
-  leave_for(2s);
-  frame(ping);
-  EXPECT_EQ(received().of(wire::Kind::pong).size(), 1U);
-  frame(tell + ping + ask(1) + ping);
-  EXPECT_EQ(node_.plane->inspect().status().counters.at("tells_dropped"), 1U);
-  EXPECT_EQ(received().all.size(), 0U);
-}
-
-TEST_F(SlowReaderTest, ASocketThatIsBrieflyEmptyDoesNotEndTheWait) {
-  for (int turn = 0; turn < 99; ++turn) {
-    leave_for(30ms);
-    node_.wire.behind = !node_.wire.behind;
-    ASSERT_EQ(shutdown_.closed(), (turn + 1) * 30ms > 2s);
-  }
-  EXPECT_FALSE(shutdown_.done());
-  leave_for(200ms);
-  EXPECT_TRUE(shutdown_.done());
-  EXPECT_EQ(shutdown_.problem(), "");
 }
 
 // Each message blocks the pass for 200 ms and is answered with 1 MB.

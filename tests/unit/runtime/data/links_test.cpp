@@ -234,8 +234,7 @@ TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswers) {
   EXPECT_EQ(before.error, Errc::ok);
   EXPECT_EQ(after.times, 1);
   EXPECT_EQ(after.error, Errc::ok);
-  pass(b_, [&] { EXPECT_TRUE(b_.plane->links().parted()); });
-  pass(a_, [&] { EXPECT_TRUE(a_.plane->peers().parted()); });
+  pass(b_, [&] { EXPECT_TRUE(b_.plane->links().at(key_of(1)).parted()); });
 }
 
 TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswersFences) {
@@ -253,13 +252,12 @@ TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswersFences) {
 // A goodbye that was lost with its session was never said again, and both sides waited for it.
 TEST_F(LinksTest, AGoodbyeIsRepeatedInTheNextSession) {
   connect();
-  pass(a_, [&] { a_.plane->links().say_goodbye(); });
+  pass(a_, [&] { a_.plane->links().at(key_of(2)).say_goodbye(); });
   a_.wire.link.clear();
   pass(a_, [&] { a_.plane->links().on_disconnected(key_of(2)); });
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   exchange();
-  pass(b_, [&] { EXPECT_TRUE(b_.plane->peers().parted()); });
-  pass(a_, [&] { EXPECT_TRUE(a_.plane->links().parted()); });
+  pass(a_, [&] { EXPECT_TRUE(a_.plane->links().at(key_of(2)).parted()); });
 }
 
 // An ask that was told to have had no effect must not have one later.

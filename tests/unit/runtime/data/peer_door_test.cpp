@@ -86,11 +86,13 @@ TEST_F(PeerDoorTest, AHelloForAnotherIncarnationEndsNothing) {
 // A node that was refused and went away made every later leave take its full time.
 TEST_F(PeerDoorTest, NobodyWaitsForAStrangersGoodbye) {
   EXPECT_EQ(greet(1, incarnation(5)), wire::Kind::welcome);
-  pass(node_, [&] { EXPECT_TRUE(node_.plane->peers().parted()); });
+  pass(node_, [&] { EXPECT_TRUE(node_.plane->parts().peer_closer.drain(false)); });
   pass(node_, [&] { node_.plane->cluster().reach(incarnation(5)); });
-  pass(node_, [&] { EXPECT_TRUE(node_.plane->peers().parted()); });
+  pass(node_, [&] { EXPECT_TRUE(node_.plane->parts().peer_closer.drain(false)); });
   pass(node_, [&] { node_.plane->cluster().connect(incarnation(5)); });
-  pass(node_, [&] { EXPECT_FALSE(node_.plane->peers().parted()) << "a member says goodbye"; });
+  pass(node_, [&] {
+    EXPECT_FALSE(node_.plane->parts().peer_closer.drain(false)) << "a member says goodbye";
+  });
 }
 
 // Two sides had counted each other out without proof and became one cluster again. The coordinator

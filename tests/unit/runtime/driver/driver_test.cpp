@@ -17,7 +17,7 @@ class DriverTest : public PlaneTest, public DriverPort {
   void unsubscribe(NodeKey node) override { subscribed_.erase(node); }
   void probe(const NodeInfo& node) override { probed_.push_back(node.key); }
   void observe(const control::ControlOutput&) override {}
-  void on_left() override { ++left_; }
+  [[nodiscard]] bool left() const { return node_.plane->parts().standing.left; }
 
   static control::ControlConfig config() {
     control::ControlConfig config;
@@ -42,7 +42,6 @@ class DriverTest : public PlaneTest, public DriverPort {
   TestNode node_{1};
   Driver driver_{config(), *this};
   int passes_ = 0;
-  int left_ = 0;
   std::string published_;
   std::set<NodeKey> subscribed_;
   std::vector<NodeKey> probed_;
@@ -77,7 +76,7 @@ TEST_F(DriverTest, AnIdleNodeRunsPassesOnlyForTheLeaseOfStrictTypes) {
 TEST_F(DriverTest, LeavingBeforeTheStartEndsAtOnce) {
   driver_.leave(now_);
   run_for(10ms);
-  EXPECT_EQ(left_, 1);
+  EXPECT_TRUE(left());
 }
 
 TEST_F(DriverTest, ANodeThatHasLeftSpeaksForNoSideOfTheCluster) {
@@ -94,8 +93,8 @@ TEST_F(DriverTest, ANodeThatHasLeftSpeaksForNoSideOfTheCluster) {
   run_for(2s);
   EXPECT_EQ(members_told(), 1U);
   driver_.leave(now_);
-  for (int i = 0; i < 1000 && left_ == 0; ++i) run_for(10ms);
-  ASSERT_EQ(left_, 1);
+  for (int i = 0; i < 1000 && !left(); ++i) run_for(10ms);
+  ASSERT_TRUE(left());
   EXPECT_EQ(members_told(), 0U);
 }
 
@@ -123,7 +122,7 @@ TEST_F(DriverTest, ANewIncarnationDropsSubscriptionsAndContinuesTheLeave) {
   ASSERT_EQ(renewed_.size(), 1U);
   EXPECT_EQ(renewed_[0].key, node_key("n1", 2));
   run_for(10ms);
-  EXPECT_EQ(left_, 1);
+  EXPECT_TRUE(left());
 }
 
 TEST_F(DriverTest, GossipNamesItsSenderUnlessItIsMalformed) {
