@@ -21,6 +21,7 @@ constexpr Duration kLivenessPhase = 30s;
 constexpr Duration kOperatorAfter = 3s;
 constexpr Duration kSidesAfter = 15s;
 constexpr std::uint64_t kLargeSalt = 0x1a29e57a7e5;
+constexpr std::uint64_t kLimitsSalt = 0x11b175;
 constexpr std::uint64_t kStrictSalt = 0x57121c7;
 constexpr std::uint64_t kOrdersSalt = 0x08de85;
 constexpr std::uint64_t kPeersSalt = 0x9ee25;
@@ -245,14 +246,15 @@ class Scenario {
   // Limits that a few messages reach.
   // Small credit only slows a sender. A short timeout may cut work, but must break no invariant.
   void draw_limits(WorldConfig& config) {
-    const auto small = [this](std::uint64_t least, std::uint64_t doublings) {
+    Random random(options_.seed ^ kLimitsSalt);
+    const auto small = [&random](std::uint64_t least, std::uint64_t doublings) {
       return static_cast<std::uint32_t>(
-          random_.between(least, least << random_.between(1, doublings)));
+          random.between(least, least << random.between(1, doublings)));
     };
-    if (random_.chance(0.3)) config.data.client_credit = small(config.lossless ? 64 : 2, 6);
+    if (random.chance(0.3)) config.data.client_credit = small(config.lossless ? 64 : 2, 6);
     if (config.lossless || mix_.resets_only) return;
     const auto shorten = [&](Duration& timeout, std::uint64_t least_ms, std::uint64_t doublings) {
-      if (random_.chance(0.3)) timeout = std::chrono::milliseconds(small(least_ms, doublings));
+      if (random.chance(0.3)) timeout = std::chrono::milliseconds(small(least_ms, doublings));
     };
     shorten(config.leave_timeout, 1, 12);
     shorten(config.data.ping_interval, 250, 3);
@@ -277,7 +279,8 @@ class Scenario {
       network.tail_max = milliseconds(10, 400);
     }
     if (random_.chance(0.5)) network.refusal = 0.003;
-    if (random_.chance(0.3)) network.high_water_mark = random_.between(4, 32);
+    if (Random sockets(~options_.seed ^ kLimitsSalt); sockets.chance(0.3))
+      network.high_water_mark = sockets.between(4, 32);
     if (options_.calm) return NetworkConfig{};
     return network;
   }

@@ -186,6 +186,31 @@ class SmartClient : public ClientPlaneTest {
 
 INSTANTIATE_TEST_SUITE_P(SmartAndSimple, ClientPlaneTest, testing::Bool());
 
+TEST_P(ClientPlaneTest, ChangesNodesOnlyWhenTheOldOneHasConfirmedItsCalls) {
+  greet("a", a_, 1);
+  greet("b", b_);
+  table(a_.key, 1);
+  const Outcome& slow = ask("slow");
+  ASSERT_EQ(tell("without_credit"), Errc::ok);
+  const std::uint64_t old = port_.peers.at("a");
+  const auto signal = [&](wire::Kind kind) {
+    std::string frame;
+    wire::encode_empty(frame, kind);
+    pass([&] { plane_.sessions().on_frame(old, frame); });
+    return wire::own_envelope(port_.sent.at(old).back()).kind;
+  };
+  EXPECT_EQ(signal(wire::Kind::drain), wire::Kind::fin);
+  ASSERT_EQ(tell("later"), Errc::ok);
+  advance(20s);
+  EXPECT_THAT(sent("b"), IsEmpty());
+  signal(wire::Kind::fin_ack);
+  EXPECT_THAT(sent("b"), ElementsAre("without_credit", "later"));
+  advance(20s);
+  EXPECT_EQ(slow.times, 0);
+  EXPECT_EQ(signal(wire::Kind::done), wire::Kind::goodbye);
+  EXPECT_EQ(plane_.outcomes().tells_dropped(), 0U);
+}
+
 TEST_P(ClientPlaneTest, ARepeatIsNotSentToANodeWithoutTheLifecycleFeature) {
   Errc code = Errc::ok;
   pass([&] {

@@ -12,10 +12,10 @@ TEST(AskOriginTest, AClientsAskInheritsNeitherCallNorWatch) {
   Call earlier;
   AskOrigin origin;
   origin.call = &earlier;
-  origin.watches = true;
+  origin.background = true;
   origin.become(ClientAsk{1, "a"});
   EXPECT_EQ(origin.call, nullptr);
-  EXPECT_FALSE(origin.watches);
+  EXPECT_FALSE(origin.background);
 }
 
 }  // namespace

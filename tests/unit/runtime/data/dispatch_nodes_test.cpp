@@ -127,7 +127,7 @@ TEST_F(LeaverTest, WhatAForwarderStillGetsGoesPastTheLeaver) {
   move(leaver, next, 3);
   part();
   ASSERT_TRUE(parted());
-  pass(node(first), [&] { node(first).plane->parts().topology.on_goodbye(key(leaver)); });
+  pass(node(first), [&] { node(first).plane->parts().peer_closer.on_done(key(leaver)); });
   for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.times, 0);
   arrive_late();
   for (const Outcome& outcome : outcomes) EXPECT_EQ(outcome.error, Errc::ok);
