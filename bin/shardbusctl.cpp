@@ -113,8 +113,7 @@ std::string dashed_argument(const std::vector<std::string>& words) {
   for (const std::string& word : words) {
     if (word == "--") break;
     const bool dashed = word.size() > 1 && word[0] == '-' && word[1] != '-' && word != "-h";
-    if (dashed && std::isdigit(static_cast<unsigned char>(word[1])) == 0)
-      return "'" + word + "' is no flag; put -- before arguments that start with a dash";
+    if (dashed && std::isdigit(static_cast<unsigned char>(word[1])) == 0) return word;
   }
   return "";
 }
@@ -165,10 +164,13 @@ int run(int count, char** arguments) {
     app.parse(count, arguments);  // Runs the command.
     return static_cast<int>(Exit::ok);
   } catch (const CLI::ParseError& error) {
-    std::string wrong = dashed_argument(words);
+    const std::string dashed = dashed_argument(words);
     const bool asked = error.get_exit_code() == 0;  // --help, --version
-    if (asked && !wrong.starts_with("'-h")) return app.exit(error);
-    if (wrong.empty()) wrong = unknown_word(app, words);
+    if (asked && !dashed.starts_with("-h")) return app.exit(error);
+    std::string wrong =
+        dashed.empty()
+            ? unknown_word(app, words)
+            : "'" + dashed + "' is no flag; put -- before arguments that start with a dash";
     if (wrong.empty()) wrong = error.what();
     print_failure(without_passwords({Exit::usage, wrong + "; " + help_of(app), {}}, words),
                   globals.json);

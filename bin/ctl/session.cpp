@@ -20,9 +20,6 @@ using shardbus::Status;
 // How long nobody has to hear that there is no connection yet.
 constexpr milliseconds kQuietWait{1000};
 
-// How a node's no_such_type tells a type that has lost its hosts from one that it never knew.
-constexpr const char* kNoWorkerHosts = "no worker hosts ";
-
 Exit exit_of(const Status& status) {
   switch (status.code()) {
     case Errc::unreachable:
@@ -45,7 +42,7 @@ std::string way_out(const Status& status) {
       return "check that shardbusd runs there, and that this is its listen port, not that for "
              "peers or gossip; name other nodes with --node";
     case Errc::no_such_type:
-      if (status.text().find(kNoWorkerHosts) != std::string::npos)
+      if (status.cause() == shardbus::kCauseNoWorker)
         return "`shardbusctl workers` lists the workers that are attached";
       return "`shardbusctl shards` lists the entity types";
     case Errc::no_such_node:
@@ -132,7 +129,9 @@ void fail_no_such_type(Session& session, const std::string& type) {
     const auto report =
         session.try_ask({kNodeType, "", "workers", kNilPayload}, session.globals().timeout);
     for (const Json& unhosted : report ? report->at("unhosted") : Json::array()) {
-      if (unhosted == type) fail(Status(Errc::no_such_type, kNoWorkerHosts + type + "; start one"));
+      if (unhosted != type) continue;
+      fail(Status(Errc::no_such_type, "no worker hosts " + type + "; start one")
+               .with_cause(shardbus::kCauseNoWorker));
     }
   }
   fail(Status(Errc::no_such_type, type));
@@ -153,6 +152,7 @@ void print_failure(const Failure& failure, bool json) {
     error["name"] = info.name;
     error["may_have_happened"] = info.may_have_happened;
     error["hint"] = hint;
+    if (!failure.status->cause().empty()) error["cause"] = failure.status->cause();
   }
   const std::string line =
       Json{{"error", error}}.dump(-1, ' ', false, Json::error_handler_t::replace);
@@ -207,7 +207,7 @@ std::future<shardbus::Result<Json>> Session::start_ask(const shardbus::Outgoing&
   auto future = promise->get_future();
   via_->ask(message, globals_.timeout, [promise](const shardbus::ReplyView& reply) {
     if (reply.ok()) return promise->set_value(msgpack_to_json(reply.payload));
-    promise->set_value(Status(reply.error, std::string(reply.text)));
+    promise->set_value(reply.status());
   });
   return future;
 }

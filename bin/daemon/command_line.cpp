@@ -158,7 +158,7 @@ Source read_flags(const std::vector<std::string>& arguments, Request& request) {
     if (flags.options[i]->count() == 0) continue;
     const Option& option = option_table()[i];
     source.push_back({"flag " + flag_name(option), i, words_of(*flags.options[i]),
-                      missing_value(option, *flags.options[i])});
+                      missing_value(option, *flags.options[i]), 0, option.key});
   }
   report_extras(app, source);
   read_request(flags, request, source);

@@ -79,7 +79,10 @@ void apply_source(const Source& source, Config& config) {
       if (!problem.empty()) problem.insert(0, std::string(option.key) + ": ");
       config.origins[setting.option] = setting.where;
     }
-    if (!problem.empty()) config.problems.push_back(setting.where + ": " + shortened(problem));
+    if (problem.empty()) continue;
+    config.problems.push_back(setting.where + ": " + shortened(problem));
+    config.refused.emplace_back(setting.mistake.empty() ? option_table()[setting.option].key
+                                                        : setting.key);
   }
 }
 
@@ -90,15 +93,15 @@ std::string origin_of(const Config& config, std::string_view key) {
 }
 
 void report(const std::vector<AddressProblem>& problems, Config& config) {
-  for (const auto& [key, text] : problems)
+  for (const auto& [key, text] : problems) {
     config.problems.push_back(
         origin_of(config, key).append(": ").append(key).append(": ").append(text));
+    config.refused.push_back(key);
+  }
 }
 
 bool was_refused(const Config& config, const std::string& key) {
-  return std::ranges::any_of(config.problems, [&](const std::string& problem) {
-    return problem.find(": " + key + ": ") != std::string::npos;
-  });
+  return std::ranges::count(config.refused, key) > 0;
 }
 
 // What Node::start would refuse although each option by itself is right.
@@ -111,7 +114,7 @@ void check_together(Config& config) {
     report(check_listen_hosts(config.options), config);
   report(check_http_options(config.options), config);
   const auto refuse_policy = [&](const std::string& key, const std::string& problem) {
-    config.problems.push_back(origin_of(config, key) + ": " + key + ": " + problem);
+    report({{key, problem}}, config);
   };
   const bool by_size = node.downing == shardbus::DowningPolicy::static_quorum;
   if (by_size && node.quorum_size == 0)
@@ -139,7 +142,7 @@ void check_stores(Config& config) {
   const shardbus::NodeOptions& node = config.options.node;
   const shardbus::TypeOptions& builtin = config.options.builtin;
   const auto refuse = [&](const std::string& key, const std::string& problem) {
-    config.problems.push_back(origin_of(config, key) + ": " + key + ": " + problem);
+    report({{key, problem}}, config);
   };
   // A store whose URL was refused is not also reported as missing.
   if (was_refused(config, "store")) return;

@@ -18,6 +18,7 @@ struct Setting {
   std::vector<std::string> texts;
   std::string mistake;  // if not empty, the two fields above mean nothing
   std::size_t line = 0;
+  std::string_view key{};  // of the option that the mistake concerns, if any
 };
 
 // In the order in which the source says it.
@@ -40,6 +41,7 @@ struct Config {
   std::vector<std::string> problems;  // empty: the configuration is usable
   std::vector<std::string> warnings;
   Request request;
+  std::vector<std::string> refused{};  // the keys that have problems
 };
 
 using Environment = std::vector<std::pair<std::string, std::string>>;

@@ -146,9 +146,12 @@ class FileReader {
   void read_value(const Option& option, const toml::node& node) {
     std::string wrong_type;
     std::optional<std::vector<std::string>> texts = to_texts(option, node, wrong_type);
-    if (!texts)
-      return problem(node.source(), std::string(option.key) + ": " + wrong_type + "; use " +
-                                        describe_values(option));
+    if (!texts) {
+      problem(node.source(),
+              std::string(option.key) + ": " + wrong_type + "; use " + describe_values(option));
+      source_.back().key = option.key;
+      return;
+    }
     source_.push_back({where(node.source()),
                        static_cast<std::size_t>(&option - option_table().data()), std::move(*texts),
                        "", node.source().begin.line});

@@ -77,9 +77,10 @@ std::vector<AddressProblem> check_gateway_options(const DaemonOptions& options) 
   if (gateway.access_file.empty() && !options.node.security.node_key.empty())
     return {{"gateway_listen", "needs access_file with tokens on a node with node_key"}};
   check_published(options, problems);
-  std::istringstream lines(shardbus::Gateway::check(gateway).text());
-  std::string field;
-  std::getline(lines, field, ':') >> std::ws;
+  const shardbus::Status checked = shardbus::Gateway::check(gateway);
+  if (checked) return problems;
+  std::string field(checked.cause());
+  std::istringstream lines(checked.text().substr((field + ": ").size()));
   if (field == "origins") field = "origin";
   if (field == "tls") field = "tls_certificate";
   // The faults of access_file are reported under its own name.

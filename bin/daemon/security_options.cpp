@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <sstream>
+#include <utility>
 
 #include "daemon/audit_log.hpp"
 #include "daemon/token_file.hpp"
@@ -9,14 +10,17 @@
 namespace shardbusd {
 namespace {
 
-// The library reports one fault per line.
+// The library reports one fault per line, and that of the key first.
 void add_key_problems(const shardbus::NodeSecurity& security,
                       std::vector<AddressProblem>& problems) {
   if (security.node_key.empty()) return;
   const shardbus::Status checked = shardbus::check_security(security);
   std::istringstream lines(checked ? "" : checked.text());
+  shardbus::NodeSecurity key_alone = security;
+  key_alone.access_file.clear();
+  bool key_is_next = !checked && !shardbus::check_security(key_alone);
   for (std::string line; std::getline(lines, line);) {
-    const bool of_key = line.starts_with("node_key") || security.access_file.empty();
+    const bool of_key = std::exchange(key_is_next, false) || security.access_file.empty();
     const std::string key = of_key ? "node_key" : "access_file";
     if (line.starts_with(key + ": ")) line.erase(0, key.size() + 2);
     if (std::error_code error;

@@ -125,7 +125,8 @@ class EntityRef {
                 milliseconds timeout = kDefaultAskTimeout) const {
     Result<std::string> reply = via_->ask_and_wait({type_, id_, method, pack(message)}, timeout);
     if (!reply)
-      return Status::of_ask(reply.error().code(), reply.error().text(), reply.error().details());
+      return Status::of_ask(reply.error().code(), reply.error().text(),
+                            ReplyView::of(reply.error()).payload);
     return detail::decode_reply<R>(ReplyView{Errc::ok, {}, *reply});
   }
 

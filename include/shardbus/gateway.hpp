@@ -43,7 +43,8 @@ class SHARDBUS_EXPORT Gateway {
   // Errors: address_in_use, exhausted, and those of `check`.
   static Result<Gateway> start(const Node& node, GatewayOptions options);
   // Checks the options and their files without opening the port. Errors: bad_address,
-  // invalid_argument, config_mismatch (built without toml++). The text starts with the option.
+  // invalid_argument, config_mismatch (built without toml++). The cause is the option's
+  // name, and the text starts with it.
   static Status check(const GatewayOptions& options);
   Gateway(Gateway&&) noexcept;
   Gateway& operator=(Gateway&&) noexcept;

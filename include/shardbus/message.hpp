@@ -31,13 +31,14 @@ struct Outgoing {
 struct ReplyView {
   Errc error = Errc::ok;
   std::string_view text;
-  std::string_view payload;  // or the details of a rejection
+  std::string_view payload;  // or the details of a rejection; opaque for other errors
   [[nodiscard]] bool ok() const { return error == Errc::ok; }
+  [[nodiscard]] std::string_view cause() const { return detail::fields_of(error, payload).cause; }
   [[nodiscard]] Status status() const {
     return ok() ? Status() : Status(error, std::string(text), payload);
   }
   [[nodiscard]] static ReplyView of(const Status& failure) {
-    return {failure.code(), failure.text(), failure.details()};
+    return {failure.code(), failure.text(), failure.fields()};
   }
 };
 

@@ -13,6 +13,7 @@
 #include <utility>
 #include <variant>
 
+#include "shardbus/causes.hpp"
 #include "shardbus/export.hpp"
 
 namespace shardbus {
@@ -41,6 +42,16 @@ struct ErrorInfo {
 // have happened. Safe from any thread.
 SHARDBUS_EXPORT const ErrorInfo& error_info(Errc code) noexcept;
 
+struct ReplyView;
+
+namespace detail {
+// A rejection has no cause, and its details are the application's own bytes.
+inline ErrorFields fields_of(Errc code, std::string_view packed) noexcept {
+  return code == Errc::ok || code == Errc::rejected ? ErrorFields{{}, packed}
+                                                    : ErrorFields::of(packed);
+}
+}  // namespace detail
+
 // Outcome of a call without a value: success, or a code and a text for humans. A tell's may be
 // ignored: what is refused later is counted and logged anyway.
 class Status {
@@ -62,7 +73,18 @@ class Status {
   [[nodiscard]] const std::string& text() const noexcept { return text_; }
   // Of `rejected`, whose text is the rejection's name: one packed value, valid as long as this is.
   [[nodiscard]] std::string_view details() const noexcept {
-    return details_ ? *details_ : std::string_view();
+    return detail::fields_of(code_, fields()).details;
+  }
+  // Tells errors with the same code apart (causes.hpp); usually empty. Compare this, not the text.
+  [[nodiscard]] std::string_view cause() const noexcept {
+    return detail::fields_of(code_, fields()).cause;
+  }
+  // A copy with this cause, of at most 64 bytes. A success or a rejection is copied unchanged.
+  [[nodiscard]] Status with_cause(std::string_view cause) const {
+    if (ok() || code_ == Errc::rejected) return *this;
+    Status copy(code_, text_, detail::ErrorFields{cause, details()}.packed());
+    copy.of_ask_ = of_ask_;
+    return copy;
   }
   [[nodiscard]] std::string_view name() const noexcept { return error_info(code_).name; }
   // "name: detail", or the registry's sentence where there is no detail.
@@ -82,6 +104,11 @@ class Status {
   friend bool operator==(const Status& a, const Status& b) { return a.code_ == b.code_; }
 
  private:
+  friend struct ReplyView;
+  [[nodiscard]] std::string_view fields() const noexcept {
+    return details_ ? *details_ : std::string_view();
+  }
+
   Errc code_ = Errc::ok;
   bool of_ask_ = false;
   std::string text_;

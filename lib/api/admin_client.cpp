@@ -52,7 +52,7 @@ std::vector<Result<std::string>> AdminClient::ask_all(const std::vector<std::str
     via_->ask({"$node", node, method, payload}, timeout_,
               [promise = std::move(promise)](const ReplyView& reply) mutable {
                 if (reply.ok()) return promise.set_value(std::string(reply.payload));
-                promise.set_value(Status(reply.error, std::string(reply.text)));
+                promise.set_value(reply.status());
               });
   }
   std::vector<Result<std::string>> replies;

@@ -1,6 +1,7 @@
 #include "api/watch_poller.hpp"
 
 #include "base/delay.hpp"
+#include "wire/error_codec.hpp"
 #include "wire/watch_codec.hpp"
 
 namespace shardbus::detail {
@@ -18,7 +19,7 @@ void WatchPoller::next(ReplyCallback done) {
 
 void WatchPoller::on_reply(const ReplyView& reply, ReplyCallback done) {
   if (reply.error == Errc::no_such_type) {
-    if (reply.text.find(wire::kWatch) == std::string_view::npos) return done(reply);
+    if (reply.cause() != wire::kCauseNoWatches) return done(reply);
     return done({Errc::version_mismatch, "the node is older than 0.3.0; upgrade it to watch", {}});
   }
   if (!reply.ok()) {

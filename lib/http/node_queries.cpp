@@ -40,7 +40,7 @@ class BoundedMessenger final : public Messenger {
     std::future<Result<std::string>> result = promise.get_future();
     ask(message, timeout, [promise = std::move(promise)](const ReplyView& reply) mutable {
       if (reply.ok()) return promise.set_value(std::string(reply.payload));
-      promise.set_value(Status(reply.error, std::string(reply.text)));
+      promise.set_value(reply.status());
     });
     if (result.wait_for(timeout) == std::future_status::ready) return result.get();
     return Status(Errc::timeout, "the node did not answer; an inline handler may be blocking it");

@@ -5,6 +5,7 @@
 #include "wire/calls_codec.hpp"
 #include "wire/codec.hpp"
 #include "wire/cursor.hpp"
+#include "wire/error_codec.hpp"
 #include "wire/fields.hpp"
 #include "wire/quick_read.hpp"
 #include "wire/text.hpp"
@@ -248,25 +249,20 @@ void encode(std::string& out, const Message& message) {
 }
 
 void encode(std::string& out, const Reply& reply) {
-  if (Errc{reply.code} == Errc::rejected) return encode_rejection(out, reply);
-  std::string scratch;
-  const bool failed = reply.code != 0;
-  const bool advises = Errc{reply.code} == Errc::overloaded && unpack_retry_after(reply.payload);
-  const std::string_view content = failed ? clean_text(reply.text, scratch) : reply.payload;
+  if (reply.code != 0) return encode_error(out, reply);
+  const std::string_view content = reply.payload;
   const std::size_t head_max =
-      kSmallHeadBytesMax + correlation_bytes_max(reply.correlation) + kUintBytesMax + kHeadBytesMax;
+      kSmallHeadBytesMax + correlation_bytes_max(reply.correlation) + kHeadBytesMax;
   const bool small = content.size() <= kSmallContentMax;
   append_written(out, head_max + (small ? content.size() : 0), [&](char* at) {
-    at = put_array_head(at, kPrefixItems + (failed ? 2 : 1) + (advises ? 1 : 0));
-    at = put_uint(at, static_cast<std::uint64_t>(failed ? Kind::error : Kind::reply));
+    at = put_array_head(at, kPrefixItems + 1);
+    at = put_uint(at, static_cast<std::uint64_t>(Kind::reply));
     at = put_uint(at, 0);
     at = put_correlation(at, reply.correlation);
-    if (failed) at = put_uint(at, reply.code);
-    at = failed ? put_str_head(at, content.size()) : put_bin_head(at, content.size());
+    at = put_bin_head(at, content.size());
     return small ? put_raw(at, content) : at;
   });
   if (!small) out.append(content);
-  if (advises) out.append(reply.payload);
 }
 
 }  // namespace shardbus::wire

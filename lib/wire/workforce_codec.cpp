@@ -1,15 +1,11 @@
 #include "wire/workforce_codec.hpp"
 
-#include <charconv>
-
 #include "base/model/behaviour.hpp"
 #include "wire/text.hpp"
 
 namespace shardbus::wire {
 
 namespace {
-
-constexpr std::string_view kRedeliverIn = "redeliver in ";
 
 void read_profile(Cursor& in, Profile& out) {
   out.version = in.narrow<std::uint32_t>();
@@ -132,18 +128,6 @@ void encode_goodbye(std::string& out, const std::map<std::string, std::size_t>& 
     to.str(type);
     to.uint(states);
   }
-}
-
-std::string redelivery_text(std::chrono::milliseconds delay, std::string_view failure) {
-  return std::string(kRedeliverIn) + std::to_string(delay.count()) + " ms: " + std::string(failure);
-}
-
-std::optional<std::chrono::milliseconds> redelivery_delay(std::string_view text) {
-  if (!text.starts_with(kRedeliverIn)) return std::nullopt;
-  std::int64_t count = -1;
-  std::from_chars(text.data() + kRedeliverIn.size(), text.data() + text.size(), count);
-  if (count < 0 || count > kLongestDelay.count()) return std::nullopt;
-  return std::chrono::milliseconds(count);
 }
 
 std::string encode_dead_letter(const store::OutboxMessage& message, Errc code,

@@ -19,13 +19,6 @@ void read_process(Cursor& in, WorkerProcess& out);
 // `lost`: in-memory states, by type.
 void encode_goodbye(std::string& out, const std::map<std::string, std::size_t>& lost);
 
-// The text of unknown_outcome that makes an outbox message a suspect.
-inline constexpr std::string_view kDiedWhileRunning = "its worker died while it ran";
-
-// The text of overloaded that asks an outbox for another attempt.
-std::string redelivery_text(std::chrono::milliseconds delay, std::string_view failure);
-std::optional<std::chrono::milliseconds> redelivery_delay(std::string_view text);
-
 // The payload for the hook.
 std::string encode_dead_letter(const store::OutboxMessage& message, Errc code,
                                std::string_view text);

@@ -7,6 +7,7 @@ import shardbus
 from bank_worker import OPENING_BALANCE
 from counter_load import HALF, ONE, ask_all, ids, summary
 from daemons import BIN, SOURCE, ctl, ctl_json, read_line, run_daemon
+from foreign_server import refusing
 from nodes import SHORT_LEASE
 from postgres import program
 from several import contents, sql, without_password
@@ -227,6 +228,24 @@ def test_a_delivered_message_is_lost_and_a_waiting_one_arrives(start, several, a
     pay(100)
     several.store("restore", archive, "--database", "second")
     assert changes() == [-111, 101]
+
+
+@pytest.mark.full
+def test_a_server_that_answers_is_lost_only_without_the_database(node, several, archive, tmp_path):
+    first, second = several.first.server, several.second.server
+    with (tmp_path / "pgpass").open("a") as passwords:
+        passwords.write(f"*:{first.port}:*:*:{first.password}\n")
+    restore = ("restore", archive, "--database", "second", "--into",
+               without_password(Database(first)))
+    second.stop()
+    try:
+        for full_or_starting in ("53300", "57P03"):
+            with refusing(full_or_starting, second.port):
+                assert "cannot tell" in several.refusal(*restore)
+        with refusing("3D000", second.port):
+            several.store(*restore)
+    finally:
+        second.start()
 
 
 @pytest.mark.full

@@ -10,6 +10,7 @@ from contextlib import closing
 
 import pytest
 from daemons import PATIENCE, Daemon, ctl, ctl_json, run_daemon
+from foreign_server import refusing
 from network import LIBC
 from nodes import worker_command, worker_environment
 
@@ -74,6 +75,13 @@ def test_wrong_url(url, code, text, closed_port, tmp_path):
 
 def test_wrong_password(database):
     assert "password" in refusal(REFUSED, *durable(database.url_with(password=SECRET)))
+
+
+@pytest.mark.parametrize("state, code", [("28P01", REFUSED), ("28000", REFUSED), ("42501", REFUSED),
+                                         ("53300", UNAVAILABLE), ("57P03", UNAVAILABLE)])
+def test_a_refused_login_is_understood_in_any_language(state, code):
+    with refusing(state) as port:
+        assert "abgelehnt" in refusal(code, *durable(f"postgresql://ann@127.0.0.1:{port}/shop"))
 
 
 def test_mv43_a_durable_type_needs_a_store():

@@ -60,10 +60,10 @@ def events(lines):
 
 
 class Served(Daemon):
-    def __init__(self, *arguments, store="memory", timeout="30s", **options):
-        super().__init__("--gateway-listen=127.0.0.1:0", *HTTP, "--store", store,
-                         "--builtin-persistence=state", "--gateway-call-timeout", timeout,
-                         *arguments, **options)
+    def __init__(self, *arguments, store="memory", timeout="30s", port=0, **options):
+        durable = ("--store", store, "--builtin-persistence=state") if store else ()
+        super().__init__(f"--gateway-listen=127.0.0.1:{port}", *HTTP, *durable,
+                         "--gateway-call-timeout", timeout, *arguments, **options)
         self.tls = None
 
     def __enter__(self):

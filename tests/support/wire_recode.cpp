@@ -2,12 +2,18 @@
 
 #include "wire/calls_codec.hpp"
 #include "wire/durable_codec.hpp"
+#include "wire/error_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 #include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"
 
 namespace shardbus::test {
 namespace {
+
+wire::Reply with_fields(wire::Reply reply, const Status& error) {
+  reply.payload = ReplyView::of(error).payload;
+  return reply;
+}
 
 using wire::Envelope;
 using wire::Kind;
@@ -92,7 +98,8 @@ Errc recode_body(const Envelope& in, std::string& out) {
       return Errc::ok;
     case Kind::reply:
     case Kind::error:
-      wire::encode(out, in.reply);
+      wire::encode(
+          out, in.kind == Kind::reply ? in.reply : with_fields(in.reply, wire::decode_error(in)));
       return Errc::ok;
     case Kind::hello:
       return through<wire::Hello>(in, out);

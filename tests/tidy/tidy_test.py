@@ -1,5 +1,6 @@
 """Tests of the checks themselves: a check that finds nothing looks just like a clean project."""
 
+import check_error_texts
 import check_errors
 import check_layers
 import check_peers
@@ -41,6 +42,17 @@ TEST(Suite, Case) {
 }  // namespace shardbus::wire
 """
     assert lengths(text) == {"plain": 4, "Thing": 3, "operator bool": 1, "trailing": 4, "TEST": 3}
+
+
+@pytest.mark.parametrize("code, reads", [
+    ('left.text().starts_with("shards")', True), ("reply.text == kDied", True),
+    ("front != link.error().text()", True), ("why.starts_with(kGone)", True),
+    ('std::string(e.what()).find("full")', True), ('strstr(PQerrorMessage(db), "FATAL")', True),
+    ('auto said = left.message(); return said.ends_with("x");', True),
+    ("left.text().empty()", False), ("reply.cause() == kCauseNoWorker", False),
+    ("method == letter.message().method", False), ("// reply.text == kDied", False)])
+def test_decisions_by_the_text_of_an_error(code, reads):
+    assert bool(check_error_texts.readers(code)) == reads
 
 
 def test_literals_hide_braces():

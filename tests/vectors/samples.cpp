@@ -2,6 +2,7 @@
 
 #include "support/wire_recode.hpp"
 #include "vectors/sample_values.hpp"
+#include "wire/error_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/writer.hpp"
 
@@ -67,6 +68,30 @@ void add_messages(Samples& samples) {
   samples.add("tell: payload of 300 bytes", encoded(large));
 }
 
+void add_causes(Samples& samples) {
+  const auto add = [&](const char* name, const Status& error) {
+    samples.add(name, encoded(wire::Reply{{"\x07", kNoNode, 0},
+                                          static_cast<std::uint16_t>(error.code()),
+                                          error.text(),
+                                          ReplyView::of(error).payload}));
+  };
+  add("error: with a cause",
+      Status(Errc::no_such_type, "no worker hosts a").with_cause(kCauseNoWorker));
+  samples.spelled("error: cause in the text of release 0.3",
+                  unhex("9504000704b1") + "no worker hosts a");
+  add("error: a text that only resembles a cause", {Errc::no_such_type, "no worker hosts a"});
+  add("error: cause of a later version", Status(Errc::no_such_type).with_cause("later"));
+  add("error: no cause", Status(Errc::no_such_type));
+  samples.spelled("error: a number is no cause", unhex("9704000704a0c005"));
+  samples.spelled("error: a bin is no cause", unhex("9704000704a0c0c40161"));
+  samples.spelled("error: 65 bytes are no cause",
+                  unhex("9704000704a0c0d941") + std::string(65, 'a'));
+  add("error: with a time to retry", {Errc::overloaded, "", "\x64"});
+  add("error: redeliver", wire::redelivery_error(milliseconds(250), "down"));
+  samples.spelled("error: redeliver, from release 0.3",
+                  unhex("9504000706b9") + "redeliver in 250 ms: down");
+}
+
 void add_replies(Samples& samples) {
   samples.file("replies");
   wire::Reply reply;
@@ -93,6 +118,7 @@ void add_replies(Samples& samples) {
   error.correlation = {};
   error.code = static_cast<std::uint16_t>(Errc::malformed);
   samples.add("error: nobody to address", encoded(error));
+  add_causes(samples);
 }
 
 void add_hellos(Samples& samples) {

@@ -28,7 +28,7 @@ class BlockingSender final : public Sender {
     if (reply) {
       check(sent, {shardbus::Errc::ok, {}, *reply});
     } else {
-      note_error(reply.error().message());
+      note_error(reply.error());
     }
     note_ended(1);
   }

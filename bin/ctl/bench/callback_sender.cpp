@@ -46,7 +46,7 @@ class CallbackSender final : public Sender {
   void tell() {
     ++tally_.tells;
     const shardbus::Status told = via().tell(message(next()));
-    if (!told) note_error("tell: " + told.message());
+    if (!told) note_error(told, "tell: ");
   }
 
   void refill(steady_clock::time_point now) {

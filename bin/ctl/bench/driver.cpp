@@ -25,9 +25,7 @@ std::unique_ptr<Cluster> make_cluster(const Globals& globals, const ThroughputOp
 }
 
 // What to do about an error of too many messages in flight.
-std::string way_out(const std::string& error, const ThroughputOptions& options) {
-  const auto says = [&](const char* text) { return error.find(text) != std::string::npos; };
-  if (!says("mailbox_full") && !says("overloaded") && !says("no room")) return "";
+std::string way_out(const ThroughputOptions& options) {
   const std::string fewer = options.fewer;
   return "; too many messages are in flight: take a lower " + fewer +
          (fewer == "--window" ? ", such as " + std::to_string(std::max(options.window / 2, 1U))
@@ -143,7 +141,7 @@ void Driver::wait(std::uint64_t messages, const std::string& what) {
 Tally Driver::tally() const {
   Tally all;
   for (const auto& sender : senders_) all.add(sender->tally());
-  all.first_error += way_out(all.first_error, options_);
+  if (all.overloaded) all.first_error += way_out(options_);
   return all;
 }
 

@@ -26,7 +26,10 @@ void Tally::add(const Tally& other) {
   duplicates += other.duplicates;
   out_of_order += other.out_of_order;
   lost += other.lost;
-  if (first_error.empty()) first_error = other.first_error;
+  if (first_error.empty()) {
+    first_error = other.first_error;
+    overloaded = other.overloaded;
+  }
   latency_ns.add(other.latency_ns);
   late_ns.add(other.late_ns);
 }
@@ -81,8 +84,7 @@ shardbus::Outgoing Sender::message(const Sent& sent) const {
 }
 
 void Sender::check(const Sent& sent, const shardbus::ReplyView& reply) {
-  if (!reply.ok())
-    return note_error(shardbus::Status(reply.error, std::string(reply.text)).message());
+  if (!reply.ok()) return note_error(reply.status());
   if (options_.counts) return check_count(sent, reply.payload);
   if (reply.payload.size() != payload_size())
     return note_error("a reply has another size than its ask");
@@ -103,6 +105,15 @@ void Sender::check(const Sent& sent, const shardbus::ReplyView& reply) {
 void Sender::check_count(const Sent& sent, std::string_view payload) {
   ++tally_.replies;
   if (payload != shardbus::pack(sent.sequence + 1) && tally_.errors == 0) ++tally_.out_of_order;
+}
+
+void Sender::note_error(const shardbus::Status& error, const char* prefix) {
+  if (tally_.errors == 0) {
+    tally_.overloaded = error.code() == shardbus::Errc::mailbox_full ||
+                        error.code() == shardbus::Errc::overloaded ||
+                        error.cause() == shardbus::kCauseReplyDropped;
+  }
+  note_error(prefix + error.message());
 }
 
 void Sender::note_error(const std::string& text) {

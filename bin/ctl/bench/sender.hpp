@@ -45,6 +45,7 @@ struct Tally {
   std::uint64_t errors = 0, duplicates = 0, out_of_order = 0;
   std::uint64_t lost = 0;  // tells
   std::string first_error;
+  bool overloaded = false;  // the first error came from too many messages in flight
   shardbus_tools::Histogram latency_ns;
 
   void add(const Tally& other);
@@ -101,6 +102,7 @@ class Sender {
   [[nodiscard]] shardbus::Outgoing message(const Sent& sent) const;
   void check(const Sent& sent, const shardbus::ReplyView& reply);
   void note_error(const std::string& text);
+  void note_error(const shardbus::Status& error, const char* prefix = "");
   void note_ended(std::uint64_t messages);
   // Then finish() is due.
   [[nodiscard]] bool all_have_ended() const { return left() == 0 && ended() >= started_; }

@@ -25,15 +25,23 @@ struct OwnedReply {
       return {reply.error, std::string(reply.text).append(1, '\0').append(reply.payload)};
     return {reply.error, std::string(reply.ok() ? reply.payload : reply.text)};
   }
+  // For an error that the node itself raises. `of` drops a cause, as a handler must not set one.
+  static OwnedReply with_fields(const ReplyView& error) {
+    return {error.error, std::string(error.text).append(error.payload),
+            static_cast<std::uint8_t>(error.payload.size())};
+  }
   [[nodiscard]] ReplyView view() const {
     const std::string_view both = data;
+    if (code == Errc::ok) return {code, {}, both};
     const std::size_t end = code == Errc::rejected ? both.find('\0') : std::string_view::npos;
     if (end != std::string_view::npos) return {code, both.substr(0, end), both.substr(end + 1)};
-    return code == Errc::ok ? ReplyView{code, {}, data} : ReplyView{code, data, {}};
+    const std::size_t text_bytes = both.size() - field_bytes;
+    return {code, both.substr(0, text_bytes), both.substr(text_bytes)};
   }
 
   Errc code = Errc::ok;
-  std::string data{};  // the payload, the text of an error, or a rejection (CALLS.md)
+  std::string data{};            // the payload, the text of an error, or a rejection (CALLS.md)
+  std::uint8_t field_bytes = 0;  // at the end of `data`; such a reply is never stored
 };
 
 inline store::OutboxMessage owned_message(const Outgoing& message) {

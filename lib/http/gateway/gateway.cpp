@@ -18,7 +18,7 @@ namespace shardbus {
 namespace {
 
 Status about(const std::string& option, const Status& fault) {
-  return fault ? fault : Status(fault.code(), option + ": " + fault.text());
+  return fault ? fault : Status(fault.code(), option + ": " + fault.text()).with_cause(option);
 }
 
 bool is_local(const std::string& address) {
@@ -29,9 +29,9 @@ bool is_local(const std::string& address) {
 
 Status check_exposure(const GatewayOptions& options, const std::string& address) {
   if (!options.access_file.empty() || is_local(address)) return {};
-  return {
-      Errc::invalid_argument,
-      "listen: " + address + " is not a loopback address, so it needs an access file with tokens"};
+  return about("listen",
+               {Errc::invalid_argument,
+                address + " is not a loopback address, so it needs an access file with tokens"});
 }
 
 Status check_limits(const GatewayOptions& options) {
@@ -42,9 +42,9 @@ Status check_limits(const GatewayOptions& options) {
       return about(name, {Errc::invalid_argument, "must be from 1 ms to a day"});
   }
   if (options.max_connections == 0)
-    return {Errc::invalid_argument, "max_connections: must be at least 1"};
+    return about("max_connections", {Errc::invalid_argument, "must be at least 1"});
   if (options.max_buffered_bytes < options.max_body_bytes)
-    return {Errc::invalid_argument, "max_buffered_bytes: must be at least max_body_bytes"};
+    return about("max_buffered_bytes", {Errc::invalid_argument, "must be at least max_body_bytes"});
   return {};
 }
 
@@ -53,11 +53,12 @@ Status check_folder(const GatewayOptions& options) {
   if (options.files.empty()) return {};
   std::error_code error;
   if (!fs::is_directory(options.files, error))
-    return {Errc::invalid_argument, "files: " + options.files + " is not a folder"};
+    return about("files", {Errc::invalid_argument, options.files + " is not a folder"});
   const std::string root = (fs::canonical(options.files, error) / "").string();
   for (const std::string& secret : {options.access_file, options.tls.key}) {
     if (fs::canonical(secret, error).string().starts_with(root))
-      return {Errc::invalid_argument, "files: would publish " + secret + "; move that elsewhere"};
+      return about("files",
+                   {Errc::invalid_argument, "would publish " + secret + "; move that elsewhere"});
   }
   return {};
 }

@@ -10,19 +10,16 @@ namespace shardbus::http {
 namespace {
 
 int status_of(const Status& error) {
-  const auto says = [&](std::string_view words) {
-    return error.text().find(words) != std::string::npos;
-  };
   switch (error.code()) {
     case Errc::invalid_argument:
-      return says("is not read-only") ? 405 : 400;
+      return error.cause() == kCauseNotReadOnly ? 405 : 400;
     case Errc::decode_failed:
       return 400;
     case Errc::not_authorised:
       return 403;
     case Errc::no_such_type:
-      // Only the text tells an outage from a wrong name, and senders of webhooks give up on a 404.
-      return says("no worker hosts ") || says("is in no cluster") ? 503 : 404;
+      // An outage must differ from a wrong name, as senders of webhooks give up on a 404.
+      return error.cause() == kCauseNoWorker || error.cause() == kCauseNoCluster ? 503 : 404;
     case Errc::no_such_method:
       return 404;
     case Errc::operation_conflict:
@@ -63,6 +60,8 @@ Response problem(int status, const Status& error) {
   add("code", json_string(info.name));
   add("detail", json_string(detail));
   add("may_have_happened", info.may_have_happened ? "true" : "false");
+  if (!error.cause().empty()) add("cause", json_string(error.cause()));
+  if (const auto delay = retry_after(error)) add("retry_after_ms", std::to_string(delay->count()));
   if (error.code() == Errc::rejected) {
     add("name", json_string(error.text()));
     add("details", to_json(error.details()).value_or("null"));
@@ -83,7 +82,7 @@ Response problem(const Status& error) {
   if (status_of(error) == 405) text.insert(0, "use POST if the call changes the entity: ");
   if (error.code() == Errc::operation_conflict)
     text = "this Idempotency-Key was used for another call to the entity; send a new key";
-  Response response = problem(status_of(error), {error.code(), text, error.details()});
+  Response response = problem(status_of(error), {error.code(), text, ReplyView::of(error).payload});
   if (response.status == 405) response.headers.emplace_back("Allow", "POST");
   return response;
 }

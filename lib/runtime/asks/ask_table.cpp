@@ -5,6 +5,7 @@
 #include "base/raised.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/shared/user_code.hpp"
+#include "wire/error_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -18,6 +19,14 @@ constexpr std::uint32_t kCallbackDepthMax = 4;
   return "the handler ran, but its reply has " + std::to_string(bytes) +
          " bytes and the limit is " + std::to_string(wire::kPayloadBytesMax) +
          "; return the data in smaller parts";
+}
+
+bool send_encoded(Links& links, NodeKey node, const std::string& encoded) {
+  wire::Envelope envelope = wire::own_envelope(encoded);
+  if (envelope.kind != wire::Kind::error) return links.send(node, envelope.reply);
+  const Status error = wire::decode_error(envelope);
+  envelope.reply.payload = ReplyView::of(error).payload;
+  return links.send(node, envelope.reply);
 }
 
 }  // namespace
@@ -54,7 +63,7 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
   wire::encode(error, wire::Reply{{{}, node, slot},
                                   static_cast<std::uint16_t>(Errc::unknown_outcome),
                                   "the reply found no room on its way back",
-                                  {}});
+                                  detail::ErrorFields{kCauseReplyDropped}.packed()});
   (void)links_.send_raw(node, error);
 }
 
@@ -109,14 +118,16 @@ void AskTable::abandon(Errc code, std::string_view text) {
   asks_.close_if([](const Asks::Ask&) { return true; },
                  [&](Asks::Ask&& ask) {
                    const bool sent = ask.target != kNoNode;
-                   fail(std::move(ask), sent ? Errc::unknown_outcome : code, text);
+                   fail(std::move(ask), sent ? Errc::unknown_outcome : code, text,
+                        code == Errc::stopped ? kCauseNodeStopped : "");
                  });
   std::size_t all = SIZE_MAX;
   run_deferred(all);
 }
 
-void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text) {
-  const ReplyView reply{code, text, {}};
+void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text, std::string_view cause) {
+  const std::string fields = detail::ErrorFields{cause}.packed();
+  const ReplyView reply{code, text, fields};
   AskOrigin& origin = ask.origin;
   count_ending(origin, reply);
   if (origin.callback) return call_back(std::move(origin.callback), reply);
@@ -160,9 +171,11 @@ void AskTable::fail_target(NodeKey target, Errc code, std::string_view text) {
                  [&](Asks::Ask&& ask) { fail(std::move(ask), code, text); });
 }
 
-std::string AskTable::why_unsent(std::string_view type) const {
-  const char* gap = type.empty() ? "" : ": ";
-  return std::string(type) + (context_.cluster_id != 0 ? "" : gap + std::string(kNoCluster));
+void AskTable::fail_unsent(Asks::Ask&& ask, const Status& error) {
+  if (context_.cluster_id != 0)
+    return fail(std::move(ask), error.code(), error.text(), error.cause());
+  const char* gap = error.text().empty() ? "" : ": ";
+  fail(std::move(ask), error.code(), error.text() + gap + std::string(kNoCluster), kCauseNoCluster);
 }
 
 std::uint64_t AskTable::open_for(ReplyCallback&& done, Time deadline, bool admin) {
@@ -179,7 +192,7 @@ std::uint64_t AskTable::open_for(ReplyCallback&& done, Time deadline, bool admin
 
 void AskTable::send_early_replies(NodeKey node) {
   for (const std::string& early : early_replies_.take(node)) {
-    (void)links_.send(node, wire::own_envelope(early).reply);
+    (void)send_encoded(links_, node, early);
   }
 }
 
@@ -191,7 +204,7 @@ void AskTable::relay_early_replies() {
   }
   if (oldest.key == context_.self()) return;
   for (const std::string& early : early_replies_.take_unclaimed(context_.now)) {
-    if (!links_.send(oldest.key, wire::own_envelope(early).reply))
+    if (!send_encoded(links_, oldest.key, early))
       context_.drop_reply("the link to its caller is full or gone");
   }
 }
@@ -200,7 +213,7 @@ void AskTable::tick() {
   asks_.expire(context_.now, [this](Asks::Ask&& ask) {
     const bool sent = ask.target != kNoNode;
     if (sent) return fail(std::move(ask), Errc::timeout, "");
-    fail(std::move(ask), Errc::expired, why_unsent(""));
+    fail_unsent(std::move(ask), Status(Errc::expired));
   });
   if (early_replies_.size() > 0) relay_early_replies();
   if (const auto expired = early_replies_.expire(context_.now))

@@ -44,7 +44,7 @@ class AskTable {
   void refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text);
   void refuse(const wire::Message& message, Errc code, std::string_view text);
 
-  void fail(Asks::Ask&& ask, Errc code, std::string_view text);
+  void fail(Asks::Ask&& ask, Errc code, std::string_view text, std::string_view cause = {});
   void fail_target(NodeKey target, Errc code, std::string_view text);
   // Ends every ask: in `code` if it was not sent, else in unknown_outcome.
   void abandon(Errc code, std::string_view text);
@@ -74,8 +74,8 @@ class AskTable {
     });
   }
   [[nodiscard]] std::size_t early_replies() const { return early_replies_.size(); }
-  // The text for an ask that expired before it was sent.
-  [[nodiscard]] std::string why_unsent(std::string_view type) const;
+  // For an ask that expired before it was sent.
+  void fail_unsent(Asks::Ask&& ask, const Status& error);
 
  private:
   struct Deferred {

@@ -59,7 +59,8 @@ class RemoteBackend final : public Backend {
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take. `why`: the error text for its calls.
-  void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent, std::string_view why);
+  void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent, std::string_view why,
+                      HostFate fate);
   [[nodiscard]] TurnProtocol::Sender sender_of(std::uint64_t session,
                                                const wire::Message& message) const {
     return by_turn_.sender_of(session, message);

@@ -17,9 +17,10 @@ std::optional<std::chrono::milliseconds> Attempts::backoff(const std::vector<Red
   return delay;
 }
 
-void Attempts::record(const Call& call, const OwnedReply& answer) {
+void Attempts::record(const Call& call, ReplyView answer) {
   constexpr std::size_t kEndedMax = 8192, kTextBytesMax = 256;
-  Ended ended{call.attempt->tries, {answer.code, answer.data.substr(0, kTextBytesMax)}};
+  answer.text = answer.text.substr(0, kTextBytesMax);
+  Ended ended{call.attempt->tries, OwnedReply::with_fields(answer)};
   if (ended_.insert_or_assign(call.operation, std::move(ended)).second)
     order_.push_back(call.operation);
   if (order_.size() <= kEndedMax) return;

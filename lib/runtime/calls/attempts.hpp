@@ -18,7 +18,7 @@ class Attempts {
                                                           std::string_view method,
                                                           std::uint32_t failures);
 
-  void record(const Call& call, const OwnedReply& answer);
+  void record(const Call& call, ReplyView answer);
   [[nodiscard]] const OwnedReply* find(std::string_view operation, const wire::Tries& tries) const;
 
  private:

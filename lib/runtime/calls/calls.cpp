@@ -3,7 +3,7 @@
 #include "base/block_cache.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/calls/fingerprint.hpp"
-#include "wire/workforce_codec.hpp"
+#include "wire/error_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -174,7 +174,8 @@ void Calls::finish(const CallPtr& call, const ReplyView& reply) {
   if (history == nullptr || history->finish(call, reply)) answer(*call, reply);
 }
 
-void Calls::fail(Call& call, Errc code, std::string_view text) {
+void Calls::fail(Call& call, const ReplyView& error) {
+  const auto& [code, text, fields] = error;
   close_slot(call);
   forget_operation(call);
   if (const auto tell = std::move(call.tell); tell != nullptr && code != Errc::store_corrupt) {
@@ -182,7 +183,7 @@ void Calls::fail(Call& call, Errc code, std::string_view text) {
   } else if (call.is_tell) {
     asks_.refuse(kNoNode, 0, code, text);
   }
-  answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, {}});
+  answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, fields});
 }
 
 std::optional<OwnedReply> Calls::redelivery(const Call& call, const ReplyView& reply) {
@@ -191,15 +192,15 @@ std::optional<OwnedReply> Calls::redelivery(const Call& call, const ReplyView& r
   const bool failed =
       reply.error == Errc::handler_failed || (unknown && call.stage != Call::Stage::acknowledging);
   if (!call.attempt || !call.attempt->backoff || !failed) return std::nullopt;
-  OwnedReply again{Errc::overloaded, wire::redelivery_text(*call.attempt->backoff, reply.text)};
-  attempts_.record(call, again);
-  return again;
+  const Status again = wire::redelivery_error(*call.attempt->backoff, reply.text);
+  attempts_.record(call, ReplyView::of(again));
+  return OwnedReply::with_fields(ReplyView::of(again));
 }
 
 void Calls::suspect(Call& call) {
-  if (call.attempt)
-    attempts_.record(call, {Errc::unknown_outcome, std::string(wire::kDiedWhileRunning)});
-  fail(call, Errc::unknown_outcome, wire::kDiedWhileRunning);
+  const Status died = wire::worker_died_error();
+  if (call.attempt) attempts_.record(call, ReplyView::of(died));
+  fail(call, ReplyView::of(died));
 }
 
 void Calls::withdraw(Call& call) {

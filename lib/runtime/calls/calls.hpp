@@ -36,7 +36,8 @@ class Calls {
   // Its commit has succeeded, or it needs none.
   void release(const CallPtr& call);
   // Its operation may run again.
-  void fail(Call& call, Errc code, std::string_view text);
+  void fail(Call& call, const ReplyView& error);
+  void fail(Call& call, Errc code, std::string_view text) { fail(call, {code, text, {}}); }
   // What its outbox is told instead of `reply`, if that is a failure which may be tried again.
   std::optional<OwnedReply> redelivery(const Call& call, const ReplyView& reply);
   // For an outbox message whose worker has died.

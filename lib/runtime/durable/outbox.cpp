@@ -1,5 +1,6 @@
 #include "runtime/durable/outbox.hpp"
 
+#include "wire/error_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/workforce_codec.hpp"
 
@@ -202,9 +203,9 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
     remove(lane, sequence);
   } else if (!is_passing(code)) {
     give_up(lane, sequence, code, reply.text);
-  } else if (code == Errc::unknown_outcome && reply.text == wire::kDiedWhileRunning) {
+  } else if (reply.cause() == wire::kCauseWorkerDied) {
     on_death(lane, sequence);
-  } else if (const auto delay = wire::redelivery_delay(reply.text)) {
+  } else if (const auto delay = wire::redelivery_delay(reply)) {
     postpone(*lane, sequence, {tries_of(lane->messages.at(sequence)).failures + 1}, *delay);
   } else if (sequence == lane->messages.begin()->first) {
     constexpr std::uint32_t kFirstWarning = 3, kWarningEvery = 100;

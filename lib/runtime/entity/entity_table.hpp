@@ -213,9 +213,11 @@ inline bool Work::lacks_host() const {
   return shard->pause == Pause::no_host || hints.waits > Hints::Waits::for_suspect;
 }
 
-// The text of no_such_type for a type that has been hosted.
-inline std::string no_worker_hosts(const std::string& type) {
-  return "no worker hosts " + type + "; start one, or a node that hosts the type";
+// The error for a type that has been hosted.
+inline Status no_worker_hosts(const std::string& type) {
+  return Status(Errc::no_such_type,
+                "no worker hosts " + type + "; start one, or a node that hosts the type")
+      .with_cause(kCauseNoWorker);
 }
 
 // "type=... id=...", for logs.

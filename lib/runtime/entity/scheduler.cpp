@@ -38,7 +38,7 @@ void skip_reindex(Turns& turns, Work& work, Letter& letter) {
   const EntityKind& kind = work.shard->kind;
   if (kind.behaviour.view)
     return turns.answer_control(*work.shard, work.mailbox.take(letter), false);
-  turns.refuse(work.mailbox.take(letter), Errc::invalid_argument, no_view_text(kind.info->name));
+  turns.refuse(work.mailbox.take(letter), ReplyView::of(no_view_error(kind.info->name)));
 }
 
 [[gnu::cold, gnu::noinline]] void tell_watches(EntityShard& shard, const wire::Message& message) {
@@ -47,9 +47,12 @@ void skip_reindex(Turns& turns, Work& work, Letter& letter) {
                           reads ? WatchPort::Event::read : WatchPort::Event::wrote);
 }
 
-[[gnu::cold]] std::string not_read_only(const EntityShard& shard, const Letter& letter) {
-  return "the method " + std::string(letter.message().method) + " of " + shard.kind.info->name +
-         " is not read-only, or does not exist; declare it read-only to watch it or to GET it";
+[[gnu::cold]] Status not_read_only(const EntityShard& shard, const Letter& letter) {
+  return Status(Errc::invalid_argument, "the method " + std::string(letter.message().method) +
+                                            " of " + shard.kind.info->name +
+                                            " is not read-only, or does not exist; declare it "
+                                            "read-only to watch it or to GET it")
+      .with_cause(kCauseNotReadOnly);
 }
 
 }  // namespace
@@ -388,7 +391,7 @@ bool Scheduler::take(Work& work, Letter& letter, Letters& into) {
     return false;
   }
   if (letter.traits.not_a_read) [[unlikely]] {
-    turns_.refuse(std::move(taken), Errc::invalid_argument, not_read_only(*work.shard, letter));
+    turns_.refuse(std::move(taken), ReplyView::of(not_read_only(*work.shard, letter)));
     return false;
   }
   const std::uint64_t tick = letter.progress.tick;

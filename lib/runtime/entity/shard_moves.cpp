@@ -261,7 +261,7 @@ void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
 // Ends an activation without its hook. Its code may still be running, so the mailbox gets a new
 // cell.
 void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
-                         std::optional<StopReason> reason) {
+                         std::optional<StopReason> reason, HostFate host) {
   if (cell.phase() == core::Phase::inactive) {
     if (cell.work != nullptr) Activations::drop_dormant(*cell.work);
     return;
@@ -275,7 +275,7 @@ void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
   work.cell->work = std::exchange(old->work, nullptr);
   parts_.table.schedule(work);
   for (const std::shared_ptr<Turn>& turn : work.turns) parts_.faults.lose_tells(turn->letters);
-  parts_.turns.abandon(work, old, why);
+  parts_.turns.abandon(work, old, why, host);
 }
 
 void ShardMoves::force(EntityShard& shard) {
@@ -317,12 +317,13 @@ void ShardMoves::force(Work& work, StopReason reason) {
 
 void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
   const bool hosted = shard.kind.info->hosted();
-  const std::string text = hosted ? std::string(why) : no_worker_hosts(shard.kind.info->name);
+  const Status error =
+      hosted ? Status(Errc::stale_owner, std::string(why)) : no_worker_hosts(shard.kind.info->name);
   for (Cell* const cell : cells_of(shard)) {
     if (cell->work == nullptr) continue;
     parts_.faults.lose_tells(cell->work->mailbox);
     for (Letters letters = std::move(cell->work->mailbox); !letters.empty();) {
-      parts_.turns.refuse(letters.pop(), hosted ? Errc::stale_owner : Errc::no_such_type, text);
+      parts_.turns.refuse(letters.pop(), ReplyView::of(error));
     }
   }
 }
@@ -419,11 +420,11 @@ void ShardMoves::drop_all(std::string_view why) {
   }
 }
 
-void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why) {
+void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why, HostFate host) {
   const Raised queue_only(context_.in_user_code);
   if (cell.phase() == core::Phase::active)
     parts_.activations.timers().cancel_all(shard.key(), cell.id());
-  discard(shard, cell, why);
+  discard(shard, cell, why, std::nullopt, host);
   parts_.table.unpause(shard);
 }
 

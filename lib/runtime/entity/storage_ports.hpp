@@ -12,8 +12,10 @@
 
 namespace shardbus::runtime {
 
-inline std::string no_view_text(const std::string& type) {
-  return "type " + type + " has no view; define `view()` and set the type's option `view`";
+inline Status no_view_error(const std::string& type) {
+  return Status(Errc::invalid_argument,
+                "type " + type + " has no view; define `view()` and set the type's option `view`")
+      .with_cause(kCauseNoView);
 }
 
 class DurablePort {

@@ -156,6 +156,9 @@ struct Turn {
 // Why a shard cannot start a turn. `entity` concerns only one, and never pauses its shard.
 enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store, entity };
 
+// Outbox messages whose host died while they ran are suspected of having killed it.
+enum class HostFate : std::uint8_t { alive, died };
+
 // The start of the reason for abandoning the turns of a worker whose session has ended.
 inline constexpr std::string_view kWorkerGone = "the worker that had the message is gone";
 

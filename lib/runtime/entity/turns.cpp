@@ -1,7 +1,7 @@
 #include "runtime/entity/turns.hpp"
 
 #include "base/raised.hpp"
-#include "wire/workforce_codec.hpp"
+#include "wire/error_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -303,16 +303,17 @@ void Turns::refuse_copies(Work& work, const Letter& suspect) {
   Letters copies = work.mailbox.take_if([&](const Letter& one) {
     return one.traits.outbox && wire::parse_headers(one.message().headers).operation == operation;
   });
-  while (!copies.empty()) refuse(copies.pop(), Errc::unknown_outcome, wire::kDiedWhileRunning);
+  while (!copies.empty()) refuse(copies.pop(), ReplyView::of(wire::worker_died_error()));
 }
 
-void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why) {
+void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why,
+                    HostFate host) {
   work.wakes.clear();
   while (!work.turns.empty()) {
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
-    const bool died = why.starts_with(kWorkerGone);
+    const bool died = host == HostFate::died;
     const Letter* const cause = turn->kind == Turn::Kind::activate ? work.mailbox.front() : nullptr;
     if (died && cause != nullptr && cause->traits.outbox) refuse_copies(work, *cause);
     end_sharers(*turn);

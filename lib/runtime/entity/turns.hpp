@@ -36,7 +36,7 @@ class Turns {
     submit(turn, result);
   }
   // Closes all turns of an entity whose shard cannot wait; their messages end in unknown_outcome.
-  void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why);
+  void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why, HostFate host);
 
   // These end a message that has not run.
   void refuse(std::unique_ptr<Letter> letter, const ReplyView& error);

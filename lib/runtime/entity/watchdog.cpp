@@ -129,10 +129,13 @@ void Watchdog::expire_stalled(Work& work, Pause why) {
   });
   if (late.empty()) return;
   const bool no_host = why == Pause::no_host;
-  const std::string text = no_host ? no_worker_hosts(work.shard->kind.info->name)
-                                   : "the node of a strict entity has no majority";
+  const Status error = no_host
+                           ? no_worker_hosts(work.shard->kind.info->name)
+                           : Status(Errc::expired, "the node of a strict entity has no majority");
+  ReplyView refusal = ReplyView::of(error);
+  if (leaving_) refusal.error = Errc::expired;
   while (!late.empty()) {
-    turns_.refuse(late.pop(), no_host && !leaving_ ? Errc::no_such_type : Errc::expired, text);
+    turns_.refuse(late.pop(), refusal);
   }
   emptied_ = true;
 }

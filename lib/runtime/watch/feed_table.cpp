@@ -179,7 +179,7 @@ void FeedTable::answer_without_value(const Waiter& waiter, const Status& why) {
   // An entity that has given a value may do so again, once its deployment is repaired.
   const bool unhosted = why.code() == Errc::no_such_type || why.code() == Errc::recovery_failed;
   const bool passes = why.code() == Errc::stopped || (unhosted && waiter.cursor.hash != 0);
-  answer(waiter, {passes ? Errc::not_ready : why.code(), why.text(), why.details()});
+  answer(waiter, {passes ? Errc::not_ready : why.code(), why.text(), ReplyView::of(why).payload});
 }
 
 void FeedTable::tick() {

@@ -32,7 +32,7 @@ struct Survey {
 
 // Whether a database refused a call because it lacks the shard.
 inline bool is_moved_error(const Status& error) {
-  return error.text().ends_with("(SQLSTATE SB002)");
+  return error.cause() == postgresql::kCauseShardMoved;
 }
 
 Survey survey(Connection& db, const std::string& cluster, const std::string& type);

@@ -4,6 +4,7 @@
 #include "store/databases/pools.hpp"
 #include "store/databases/replacement.hpp"
 #include "store/databases/survivors.hpp"
+#include "store/postgresql/hosts.hpp"
 #include "store/url.hpp"
 
 namespace shardbus::store::databases {
@@ -23,17 +24,15 @@ void require_lost(Database database, const DriverOptions& first) {
   if (const std::size_t at = database.url.find(":***@"); at != std::string::npos)
     database.url.erase(at, 4);
   if (has_password(database.url)) return;  // The hidden rest of the URL may name the host.
+  const DriverOptions options = options_for(database, first);
   try {
-    DirectLink link(options_for(database, first));
+    DirectLink link(options);
     if (link.identity() != database.identity || link.directory().version == 0) return;
   } catch (const ResultError& error) {
     const Errc code = error.status().code();
-    // A server that is full, starting or read-only is not lost. libpq gives only the text.
-    const auto says = [&](const char* words) {
-      return error.status().text().find(words) != std::string::npos;
-    };
-    const bool answers = (says("FATAL:") && !says("does not exist")) || says("read-only");
-    if (!answers && (code == Errc::store_unavailable || code == Errc::unknown_outcome)) return;
+    // A server that is full, starting or read-only is not lost.
+    const bool unavailable = code == Errc::store_unavailable || code == Errc::unknown_outcome;
+    if (unavailable && postgresql::Hosts(options).all_absent()) return;
     fail(code, "cannot tell whether database '" + database.name + "' is lost: " +
                    error.status().text() + "; stop that server, or add it to the password file");
   }

@@ -282,6 +282,8 @@ void Connection::check(const PGresult* result) {
   const std::string text = options_.location + ": " + error_field(result, PG_DIAG_MESSAGE_PRIMARY) +
                            " (SQLSTATE " + state_ + ")";
   if (in_classes(state_, {"XX001", "XX002"})) fail(Errc::store_corrupt, text);
+  if (state_ == "SB002")
+    throw ResultError(Status(Errc::store_unavailable, text).with_cause(kCauseShardMoved));
   // The server has turned read-only, or lost the schema. Connecting again finds the primary, or
   // says what is wrong.
   if (in_classes(state_, {"25", "3F", "42883", "42P01", "42704", "0A", "XX", "SB003"})) close();

@@ -10,6 +10,9 @@
 
 namespace shardbus::store::postgresql {
 
+// The cause of store_unavailable when the database no longer has the shard.
+inline constexpr std::string_view kCauseShardMoved = "shard_moved";
+
 struct Release {
   void operator()(PGconn* connection) const { PQfinish(connection); }
   void operator()(PGresult* result) const { PQclear(result); }

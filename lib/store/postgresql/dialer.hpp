@@ -15,10 +15,15 @@ class Dialer {
   // libpq's keywords, with values that override those of the URL.
   using Overrides = std::map<std::string, std::string>;
 
+  // Telling wrong credentials from an outage costs a second login, which a reconnect can spare.
+  enum class Refusals : std::uint8_t { classified, unclassified };
+
   Dialer(const DriverOptions& options, Overrides overrides);
 
   // Throws ResultError (not_authorised, store_unavailable).
-  Handle dial(milliseconds limit);
+  Handle dial(milliseconds limit, Refusals refusals);
+  // Whether no server answers, or it lacks the database. Blocks, and cannot be interrupted.
+  [[nodiscard]] bool is_absent() const;
   // Long enough to try every host.
   [[nodiscard]] milliseconds time_for_all_hosts() const;
   void interrupt();
@@ -27,7 +32,7 @@ class Dialer {
   struct Attempt;
   struct Shared;
 
-  std::shared_ptr<Attempt> start();
+  std::shared_ptr<Attempt> start(Refusals refusals);
 
   std::shared_ptr<Shared> shared_;
 };

@@ -63,13 +63,14 @@ std::vector<Hosts::Found> Hosts::connect(bool patient,
   std::vector<Found> found;
   Errc code = Errc::store_unavailable;
   std::string problems;
+  const auto refusals = patient ? Dialer::Refusals::classified : Dialer::Refusals::unclassified;
   for (std::size_t first = preferred_, i = 0; i < size(); ++i) {
     const std::size_t host = (first + i) % size();
     const milliseconds limit = patient ? dialers_[host].time_for_all_hosts() : options_.timeout;
     Found server;
     try {
-      server.connection =
-          std::make_unique<Connection>(dialers_[host].dial(limit), options_, stop_descriptor_);
+      server.connection = std::make_unique<Connection>(dialers_[host].dial(limit, refusals),
+                                                       options_, stop_descriptor_);
       if (patient) server.connection->set_grace(limit);
       if (size() > 1) identify(server);
     } catch (const ResultError& error) {
@@ -91,6 +92,10 @@ std::vector<Hosts::Found> Hosts::connect(bool patient,
 
 std::unique_ptr<Connection> Hosts::connect_to_newest() {
   return std::move(connect(true, [](std::uint64_t) { return false; }).front().connection);
+}
+
+bool Hosts::all_absent() const {
+  return std::ranges::all_of(dialers_, &Dialer::is_absent);
 }
 
 void Hosts::interrupt() {

@@ -26,6 +26,8 @@ class Hosts {
   std::vector<Found> connect(bool patient, const std::function<bool(std::uint64_t)>& known);
   // For tools.
   std::unique_ptr<Connection> connect_to_newest();
+  // See Dialer::is_absent.
+  [[nodiscard]] bool all_absent() const;
   void interrupt();
   [[nodiscard]] std::size_t size() const { return dialers_.size(); }
 

@@ -35,13 +35,6 @@ TEST(Tries, KeepTheirStoredForm) {
   EXPECT_FALSE(parse_headers("\x81\xa6$tries\x93\x02\xc0\x01").tries);
 }
 
-TEST(Tries, TakeOnlyAValidDelayFromAnAnswer) {
-  const std::chrono::milliseconds delay(250);
-  EXPECT_EQ(redelivery_delay(redelivery_text(delay, "down")), delay);
-  for (const char* text : {"", "redeliver in ", "redeliver in -1", "redeliver in 99999999999999"})
-    EXPECT_FALSE(redelivery_delay(text)) << text;
-}
-
 }  // namespace
 
 }  // namespace shardbus::wire
