@@ -9,6 +9,7 @@
 #include "client/table_rules.hpp"
 #include "core/delivery/refusals.hpp"
 #include "wire/big_endian.hpp"
+#include "wire/error_codec.hpp"
 #include "wire/limits.hpp"
 #include "wire/outgoing.hpp"
 
@@ -593,7 +594,7 @@ void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
   switch (envelope.kind) {
     case wire::Kind::reply:
     case wire::Kind::error:
-      return on_reply(envelope.reply);
+      return on_reply(envelope);
     case wire::Kind::table: {
       wire::ClientTable table;
       if (settings_.smart && wire::decode(envelope, table) == Errc::ok)
@@ -616,7 +617,8 @@ void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
   }
 }
 
-void ClientPlane::on_reply(const wire::Reply& reply) {
+void ClientPlane::on_reply(const wire::Envelope& envelope) {
+  const wire::Reply& reply = envelope.reply;
   const std::uint64_t slot = slot_of(reply.correlation.opaque);
   Asks::Ask* const ask = asks_.find(slot);
   if (ask == nullptr) {
@@ -627,7 +629,8 @@ void ClientPlane::on_reply(const wire::Reply& reply) {
   }
   ReplyCallback callback = std::move(ask->origin.callback);
   asks_.drop(slot);
-  callbacks_.run(std::move(callback), {static_cast<Errc>(reply.code), reply.text, reply.payload});
+  if (reply.code == 0) return callbacks_.run(std::move(callback), {Errc::ok, {}, reply.payload});
+  callbacks_.run(std::move(callback), ReplyView::of(wire::decode_error(envelope)));
 }
 
 // --- answers ---

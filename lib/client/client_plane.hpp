@@ -141,7 +141,7 @@ class ClientPlane final : private SessionEvents {
   void settle_split(Type& type, std::uint32_t index);
   void on_fence_answer(NodeKey via, const wire::FenceOk& answer);
   void on_moved(const wire::Moved& moved);
-  void on_reply(const wire::Reply& reply);
+  void on_reply(const wire::Envelope& envelope);
   void act(Type& type, std::uint32_t shard, core::Route::Step step);
   void release(Type& type, std::uint32_t shard);
   void send_fence(Type& type, std::uint32_t shard);

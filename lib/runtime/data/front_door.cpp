@@ -264,7 +264,8 @@ void FrontDoor::close(FrontSession& session, bool kick, std::string_view cause) 
     const bool alive = sender != 0 && sessions_.has_sender(sender) && cause.empty();
     remote_.on_worker_gone(number, std::move(unsent),
                            alive ? "the connection to the worker that had the message broke"
-                                 : std::string(kWorkerGone).append(cause));
+                                 : std::string(kWorkerGone).append(cause),
+                           alive ? HostFate::alive : HostFate::died);
   }
   if (!sessions_.has_sender(sender)) shards_.forget_sender(sender);
 }

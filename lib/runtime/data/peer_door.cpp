@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "shardbus/version.hpp"
+#include "wire/error_codec.hpp"
 #include "wire/pressure_codec.hpp"
 
 namespace shardbus::runtime {
@@ -106,9 +107,12 @@ void PeerDoor::on_envelope(std::uint32_t connection, Session& session,
       router_.on_node_message(from, envelope.message);
       return;
     case wire::Kind::reply:
+      asks_.answer(envelope.correlation.node, envelope.correlation.slot,
+                   {Errc::ok, {}, envelope.reply.payload});
+      return;
     case wire::Kind::error:
       asks_.answer(envelope.correlation.node, envelope.correlation.slot,
-                   {Errc{envelope.reply.code}, envelope.reply.text, envelope.reply.payload});
+                   ReplyView::of(wire::decode_error(envelope)));
       return;
     case wire::Kind::ping: {
       std::string frame;

@@ -307,7 +307,8 @@ Status AdminAnswers::where(const EntityName& entity) {
   }
   if (route.owner() == kNoNode) {
     const bool hosted = plane_.parts().catalog.known(type->name) != nullptr;
-    why += hosted ? "the shard has no owner now, messages wait" : no_worker_hosts(type->name);
+    why +=
+        hosted ? "the shard has no owner now, messages wait" : no_worker_hosts(type->name).text();
   } else if (!route.may_send()) {
     why += "the shard has just moved, this node waits for its fence";
   } else {
@@ -331,7 +332,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
                   DataPlane& plane) {
   const ReplyAddress to{call.asker.value, call.slot};
   AdminAnswers answers(view, link, plane);
-  const auto bad = [&](const Status& error) { plane.answer(to, {error.code(), error.text(), {}}); };
+  const auto bad = [&](const Status& error) { plane.answer(to, ReplyView::of(error)); };
   if (call.method == "status") {
     answers.status();
   } else if (call.method == "members") {
@@ -387,7 +388,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
 
 void answer_result(DataPlane& plane, const ReplyAddress& to, const Result<std::string>& result) {
   if (result) return plane.answer(to, {Errc::ok, {}, *result});
-  plane.answer(to, {result.error().code(), result.error().text(), {}});
+  plane.answer(to, ReplyView::of(result.error()));
 }
 
 Result<DownArguments> admin_down(std::string_view payload) {

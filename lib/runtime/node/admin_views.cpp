@@ -38,7 +38,7 @@ Status check_queried_type(DataPlane& plane, const QueryRequest& request) {
             "type " + request.type + " is not durable, so it has no view and no stored ids"};
   }
   if (request.views && here != nullptr && !here->view && !catalog.hosted_elsewhere(request.type))
-    return {Errc::invalid_argument, no_view_text(request.type)};
+    return no_view_error(request.type);
   return {};
 }
 
@@ -71,10 +71,11 @@ void answer_empty_type(DataPlane& plane, const ReplyAddress& to, const std::stri
   }
   if (!views || (here != nullptr && here->view)) return answer_result(plane, to, reply);
   // Only a host knows. It refuses `$view` if there is none, and creates no entity for it.
-  plane.ask({type, "", kViewMethod, pack_nothing()}, 2 * kPageTime,
-            [&plane, to, reply, refusal = no_view_text(type)](const ReplyView& probe) {
-              plane.answer(to, probe.text == refusal ? probe : ReplyView{Errc::ok, {}, reply});
-            });
+  plane.ask(
+      {type, "", kViewMethod, pack_nothing()}, 2 * kPageTime,
+      [&plane, to, reply](const ReplyView& probe) {
+        plane.answer(to, probe.cause() == kCauseNoView ? probe : ReplyView{Errc::ok, {}, reply});
+      });
 }
 
 store::ScanPage scan_and_wait(Store& store, const store::Scan& range,

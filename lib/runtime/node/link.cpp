@@ -62,7 +62,7 @@ Result<std::unique_ptr<Link>> Link::open(transport::ZmqContext& context,
                                          const LinkOptions& options) {
   auto front = transport::Router::bind(context, options.front, kFrameLimit, identity_refusal(),
                                        options.guard, transport::Port::front);
-  if (!front) return front.error();
+  if (!front) return front.error().with_cause(kCauseFront);
   auto peer = transport::Router::bind(context, options.peer, wire::kPeerFrameBytesMax,
                                       identity_refusal(), options.guard, transport::Port::peer);
   if (!peer) return peer.error();

@@ -28,7 +28,8 @@ class Link final : public WirePort, private transport::DealerHandler, private tr
  public:
   using Work = UniqueFunction<void(DataPlane&)>;
 
-  // Errors: address_in_use, bad_address, exhausted.
+  static constexpr std::string_view kCauseFront = "front";
+  // Errors: address_in_use, bad_address, exhausted; with kCauseFront if they concern that port.
   static Result<std::unique_ptr<Link>> open(transport::ZmqContext& context,
                                             const LinkOptions& options);
 

@@ -34,7 +34,7 @@ constexpr std::size_t kDescriptorsToStart = 40;
 // Says where a port came from that nobody wrote down.
 Status with_origin(Status failed, const std::string& endpoint, unsigned offset,
                    const std::string& option) {
-  if (failed.text() != endpoint) return failed;
+  if (failed.code() != Errc::address_in_use) return failed;
   return {failed.code(), endpoint + ", which is the port of `listen` plus " +
                              std::to_string(offset) + "; `" + option + "` sets another one"};
 }
@@ -95,7 +95,8 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
   gossip = local->gossip;
   auto link = Link::open(context_, {front, peer, options_.placement, options_.unix_sockets,
                                     access_.guard(), log_sink(), options_.run_on_caller});
-  if (!link && link.error().text() == front) {  // taken
+  if (!link && link.error().cause() == Link::kCauseFront) {
+    if (link.error().code() != Errc::address_in_use) return link.error().with_cause({});
     return Status{link.error().code(), front + "; `listen` sets another address"};
   }
   if (!link && options_.peer_listen.empty()) {
@@ -440,6 +441,8 @@ Status NodeCore::answer_with(Answering how, const ReplyAddress& to, const ReplyV
     const std::string text = Status(reply.error, std::string(reply.text)).message();
     return answer_with(how, to, {Errc::handler_failed, text, {}});
   }
+  // The cause of an error that a handler passes on describes another call.
+  if (!reply.cause().empty()) return answer_with(how, to, {reply.error, reply.text, {}});
   if (link_->try_run([&](DataPlane& plane) { (plane.*how)(to, reply); })) return {};
   link_->run([how, to, error = reply.error, text = std::string(reply.text),
               payload = std::string(reply.payload)](DataPlane& plane) {

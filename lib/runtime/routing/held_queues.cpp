@@ -203,12 +203,13 @@ bool HeldQueues::was_hosted(const std::string& type) {
 void HeldQueues::end(const std::vector<HeldMessage>& over) {
   for (const HeldMessage& held : over) {
     const wire::Envelope envelope = wire::own_envelope(held.envelope);
-    std::string type(envelope.message.type);
-    if (held.ends_in == Errc::no_such_type && was_hosted(type)) type = no_worker_hosts(type);
+    const std::string type(envelope.message.type);
+    const bool unhosted = held.ends_in == Errc::no_such_type && was_hosted(type);
+    const Status error = unhosted ? no_worker_hosts(type) : Status(held.ends_in, type);
     if (held.slot == 0) {
-      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, held.ends_in, type);
+      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, error.code(), error.text());
     } else if (auto ask = asks_.slots().close(held.slot)) {
-      asks_.fail(std::move(*ask), held.ends_in, asks_.why_unsent(type));
+      asks_.fail_unsent(std::move(*ask), error);
     }
   }
 }
