@@ -77,6 +77,11 @@ class CreditGrant {
     told_bytes_ = std::max(told_bytes_, size);
     return more;
   }
+  // Whether `grant`, which is this or an earlier copy, still covers an envelope of that size.
+  [[nodiscard]] bool fits_in(const CreditGrant& grant, std::uint64_t bytes) const {
+    return received_envelopes_ < grant.told_envelopes_ &&
+           received_bytes_ + bytes <= grant.told_bytes_;
+  }
   [[nodiscard]] bool used_up() const { return received_envelopes_ >= told_envelopes_; }
   [[nodiscard]] std::uint64_t told_envelopes() const { return told_envelopes_; }
   [[nodiscard]] std::uint64_t told_bytes() const { return told_bytes_; }

@@ -29,6 +29,7 @@ Pause RemoteBackend::route(Work& work, const Letter* letter) {
 }
 
 void RemoteBackend::tick() {
+  by_turn_.answer_fences().tick();
   workers_.tick();
   by_shard_.tick();
   router_.tick();

@@ -57,6 +57,7 @@ class RemoteBackend final : public Backend {
   [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
   // For released, completed, part, part_ack and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
+  void on_pong(std::uint64_t session) { by_turn_.answer_fences().on_pong(session); }
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take. `why`: the error text for its calls.
   void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent, std::string_view why,

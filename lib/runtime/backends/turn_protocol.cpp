@@ -193,6 +193,7 @@ TurnProtocol::Sender TurnProtocol::sender_of(std::uint64_t session,
 
 void TurnProtocol::on_worker_gone(std::uint64_t session) {
   parts_.on_worker_gone(session);
+  answer_fences_.on_worker_gone(session);
   std::erase_if(sent_, [&](const auto& entry) {
     if (entry.second.session == session) unfence(entry.second.activation);
     return entry.second.session == session;
@@ -303,6 +304,10 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
   if (turn.kind == Turn::Kind::invoke && has_run(outcome)) {
     worker.meter.add(context_.now, turn.letters.size(), outcome == TurnOutcome::failed);
     if (report.elapsed) entities_.dispatcher.on_timed(turn, *report.elapsed);
+    for (const Letter& letter : turn.letters) {
+      if (letter.traits.outbox && !turn.durable && letter.call && letter.call->slot != 0)
+        answer_fences_.add(worker.session, letter.call);
+    }
   }
   if (turn.durable && result.changes.alters_entity())
     workers_.learn_version(worker, turn.shard->kind.info->index, result.changes.version);

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "runtime/backends/answer_fences.hpp"
 #include "runtime/backends/worker_parts.hpp"
 #include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
@@ -30,6 +31,7 @@ class TurnProtocol {
   [[nodiscard]] bool follows_invoke(const Turn& turn);
   void abandon(const Turn& turn);
   [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
+  [[nodiscard]] AnswerFences& answer_fences() { return answer_fences_; }
 
   void on_completed(Worker& worker, const wire::Completed& completed);
   void on_part(std::uint64_t session, const wire::Part& part);
@@ -69,6 +71,7 @@ class TurnProtocol {
   EntityRuntime& entities_;
   WorkerDirectory& workers_;
   WorkerParts parts_;
+  AnswerFences answer_fences_{sessions_, entities_.calls};
   WorkerActivations& activations_ = workers_.activations();
   std::unordered_map<std::uint64_t, Sent, std::hash<std::uint64_t>, std::equal_to<>,
                      CachedAllocator<std::pair<const std::uint64_t, Sent>>>

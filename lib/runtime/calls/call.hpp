@@ -30,6 +30,7 @@ struct Call {
   Stage stage = Stage::direct;
   bool is_tell = false;
   bool from_outbox = false;
+  bool untracked = false;   // it is at a worker that does not report the end of a handler
   bool ran_before = false;  // only its reply belongs to the turn
   bool reply_stored = false;
   std::uint64_t shard = 0;  // see EntityShard::key

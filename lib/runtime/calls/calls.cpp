@@ -95,7 +95,10 @@ void Calls::repeat(const Request& request, std::string_view operation, CallHisto
   }
   context_.count(Count::operations_repeated);
   if (!caller.valid()) return;
-  if (first.open != nullptr) {
+  if (first.open != nullptr && first.open->untracked) {
+    // Its outbox has stopped waiting for an answer, and delivery is all that can be known.
+    first.reply = {Errc::no_reply};
+  } else if (first.open != nullptr) {
     std::vector<Caller>& waiting = first.open->repeats;
     std::erase_if(waiting, [this](const Caller& one) { return one.deadline <= context_.now; });
     if (waiting.size() < kRepeatsMax) return waiting.push_back(request.caller);
@@ -157,11 +160,10 @@ void Calls::set_reply(Call& call, OwnedReply reply) {
   call.reply = std::move(reply);
 }
 
-void Calls::acknowledge(Call& call) {
-  // A refusal from another thread or a worker may still be on its way.
-  constexpr Duration kGrace = milliseconds(50);
-  call.stage = Call::Stage::acknowledging;
-  asks_.slots().wait_until(call.slot, context_.now + kGrace);
+void Calls::acknowledge(const CallPtr& call) {
+  if (call->slot == 0) return;
+  close_slot(*call);
+  finish(call, {Errc::no_reply, {}, {}});
 }
 
 void Calls::release(const CallPtr& call) {

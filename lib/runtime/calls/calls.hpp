@@ -30,9 +30,9 @@ class Calls {
   // Null: it must not run, and has been answered or will be.
   CallPtr begin(const Request& request);
   void set_reply(Call& call, OwnedReply reply);
-  // For a message from an outbox to an entity that is not durable. Once the handler has ended, it
-  // is acknowledged even if the handler kept the port.
-  void acknowledge(Call& call);
+  // For a message from an outbox to an entity that is not durable. Its handler has ended, and any
+  // answer that it gave has arrived, so a port that it kept must not hold up the sender.
+  void acknowledge(const CallPtr& call);
   // Its commit has succeeded, or it needs none.
   void release(const CallPtr& call);
   // Its operation may run again.

@@ -37,6 +37,10 @@ class Outputs {
   void after_commit(ShardOutput& shard, Send send);
   // Waits until just before the flush, because the process may pause in between.
   void after_lease_check(const ReplyAddress& to, const ReplyView& reply);
+  // Runs behind the replies that wait for that check.
+  void after_replies(Send send) {
+    check_ == 0 ? send(true) : strict_.queue.hold(check_, std::move(send));
+  }
 
   // Releases what waits for the barrier, or fails it if `code` is an error.
   void end(ShardOutput& shard, core::Barrier barrier, Errc code, std::string_view why = {});

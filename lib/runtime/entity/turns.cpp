@@ -148,7 +148,7 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
       if (!shard.untracked) parts_.tracer.end(*letter, turn.began, failed ? failure : "");
-      if (letter->traits.outbox && letter->call) parts_.calls.acknowledge(*letter->call);
+      if (letter->traits.outbox && letter->call) end_outbox_call(shard, letter->call);
       parts_.table.recycle(std::move(letter));
     }
     return;
@@ -166,6 +166,16 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     deactivated(work, turn, result);
   }
   if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
+}
+
+// An answer from a thread of this process arrives before the end of its turn. For a worker's
+// answer, see AnswerFences.
+void Turns::end_outbox_call(const EntityShard& shard, const CallPtr& call) {
+  if (call->slot == 0) return;
+  call->stage = Call::Stage::acknowledging;
+  call->untracked = shard.untracked;
+  if (shard.local())
+    parts_.outputs.after_replies([&calls = parts_.calls, call](bool) { calls.acknowledge(call); });
 }
 
 void Turns::measure(Work& work, Turn& turn) {

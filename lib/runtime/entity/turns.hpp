@@ -52,6 +52,7 @@ class Turns {
   void close(Work& work, Turn& turn);
   void refuse_copies(Work& work, const Letter& suspect);
   void end_sharers(Turn& turn);
+  void end_outbox_call(const EntityShard& shard, const CallPtr& call);
   void measure(Work& work, Turn& turn);
   void start_clock(Turn& turn);
   void note_for_test(Turn& turn, TurnResult& result);
