@@ -184,7 +184,7 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       session = nullptr;
       return;
     case wire::Kind::pong:
-      return;
+      return remote_.on_pong(session->number);
     default:
       // Known kinds that only nodes may send; a client has no right to them.
       return sessions_.send_error(*session, envelope.correlation, Errc::not_authorised,
