@@ -1,6 +1,7 @@
 #include "daemon/gateway.hpp"
 
 #include <filesystem>
+#include <shardbus/node.hpp>
 #include <sstream>
 
 namespace shardbusd {
@@ -35,6 +36,8 @@ std::vector<Option> gateway_options() {
        "How long a request to the gateway may take to arrive.", 100, kHourMs},
       {"gateway_idle_timeout", [](O& o) -> Field { return &o.gateway.idle_timeout; },
        "How long the gateway keeps a client that neither sends nor reads.", 100, kHourMs},
+      {"gateway_linger", [](O& o) -> Field { return &o.gateway.linger; },
+       "How long a stopping gateway waits for a request on its idle connections.", 1, kHourMs},
   };
 }
 
@@ -109,6 +112,10 @@ shardbus::Status GatewayPort::reload_tls() {
   return gateway_ ? gateway_->reload_tls() : shardbus::Status();
 }
 
+shardbus::Status GatewayPort::leave(shardbus::Node& node, shardbus::milliseconds deadline) {
+  return gateway_ ? gateway_->leave(node, deadline) : node.leave(deadline);
+}
+
 #else  // check_http_options refuses gateway_listen
 
 std::vector<AddressProblem> check_gateway_options(const DaemonOptions& /*options*/) {
@@ -126,6 +133,10 @@ shardbus::Status GatewayPort::reload_access() {
 
 shardbus::Status GatewayPort::reload_tls() {
   return {};
+}
+
+shardbus::Status GatewayPort::leave(shardbus::Node& node, shardbus::milliseconds deadline) {
+  return node.leave(deadline);
 }
 
 #endif

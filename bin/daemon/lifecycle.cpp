@@ -82,9 +82,10 @@ int wait_for_second(Signals& signals, const Background& work) {
 }
 
 // Hands everything over, unless a second signal comes.
-Exit leave(Node& node, Signals& signals, const DaemonOptions& options, milliseconds deadline) {
+Exit leave(Node& node, GatewayPort& gateway, Signals& signals, const DaemonOptions& options,
+           milliseconds deadline) {
   Status left;
-  std::optional<Background> leaving(std::in_place, [&] { left = node.leave(deadline); });
+  std::optional<Background> leaving(std::in_place, [&] { left = gateway.leave(node, deadline); });
   if (const int second = wait_for_second(signals, *leaving); second != 0) {
     log_signal(options, second, "second signal: stopping at once");
     std::_Exit(static_cast<int>(Exit::second_signal));
@@ -92,12 +93,11 @@ Exit leave(Node& node, Signals& signals, const DaemonOptions& options, milliseco
   leaving.reset();  // joins: a readable descriptor alone does not order what the thread wrote
   if (left) return Exit::ok;
   return fail(left.code() == Errc::timeout ? Exit::leave_timeout : Exit::runtime_failure,
-              "leaving the cluster: " + left.message() +
-                  (left.text().starts_with("shards were not") ? "; raise --leave-timeout" : ""));
+              "leaving the cluster: " + left.message());
 }
 
-Exit serve(Node& node, Signals& signals, ServiceManager& manager, const Config& config,
-           const Urls& urls) {
+Exit serve(Node& node, GatewayPort& gateway, Signals& signals, ServiceManager& manager,
+           const Config& config, const Urls& urls) {
   const DaemonOptions& options = config.options;
   std::atomic<bool> ready = false;
   // Ends at latest when the node stops, as wait_ready() does.
@@ -115,7 +115,7 @@ Exit serve(Node& node, Signals& signals, ServiceManager& manager, const Config& 
   log_signal(options, signal, ready ? "leaving the cluster" : "not ready yet: stopping");
   const milliseconds deadline =
       ready ? options.leave_timeout : std::min(kLeaveBeforeReady, options.leave_timeout);
-  const Exit end = leave(node, signals, options, deadline);
+  const Exit end = leave(node, gateway, signals, options, deadline);
   node.stop();
   if (!ready || end == Exit::ok)
     options.node.log(shardbus::LogLevel::info, "daemon.stopped", "name=" + node.name());
@@ -178,7 +178,7 @@ Exit run(Config& config) {
     reload(options, *node, observability, gateway, audit.get());
     manager.reloaded();
   });
-  return serve(*node, signals, manager, config, {observability.url(), gateway.url()});
+  return serve(*node, gateway, signals, manager, config, {observability.url(), gateway.url()});
 }
 
 void exit_if_dialing(int code) {

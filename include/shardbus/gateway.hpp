@@ -32,12 +32,14 @@ struct GatewayOptions {
   std::uint32_t client_rate = 0;
   std::uint64_t max_memory_bytes = 0;
   LogSink log{};  // told of denials and unsafe settings; empty: nobody is
+  // A closing gateway keeps idle connections until no request has come for this long.
+  milliseconds linger{1000};
 };
 
-// Ownership: move-only. The destructor ends open requests and streams, within a second. It may
-// outlive its node, and then answers 503.
+// Ownership: move-only. The destructor ends open requests and streams, within a second; call
+// `leave` or `close` first to finish them. It may outlive its node, and then answers 503.
 // Threads: any. Has one of its own, which may run the node's inline handlers as any caller may. Do
-// not destroy it inside a handler or callback.
+// not close or destroy it inside a handler or callback.
 class SHARDBUS_EXPORT Gateway {
  public:
   // Errors: address_in_use, exhausted, and those of `check`.
@@ -58,6 +60,15 @@ class SHARDBUS_EXPORT Gateway {
   // As HttpEndpoint::reload_tls.
   Status reload_tls();
   [[nodiscard]] GatewayStats stats() const;
+
+  // Refuses new connections, ends streams so that their clients reconnect, and waits until every
+  // request has been answered. The node keeps running.
+  // Errors: timeout (closed all the same; the text counts the requests that were cut).
+  Status close(milliseconds deadline);
+  // Does `close` and Node::leave for its node, within one deadline. The node starts to leave when
+  // all requests have arrived, or after half of the time, and so does not wait for their replies.
+  // Errors: those of both.
+  Status leave(Node& node, milliseconds deadline);
 
   class Impl;
 

@@ -73,6 +73,7 @@ struct GatewayStats {
   std::uint64_t streams = 0;
   std::uint64_t buffered_bytes = 0;
   std::map<int, std::uint64_t> responses{};  // since the start, by HTTP status
+  bool closing = false;                      // it takes no new connections, so /readyz fails
 };
 
 struct HttpOptions {

@@ -27,15 +27,15 @@ set_source_files_properties(${console_source} PROPERTIES SKIP_UNITY_BUILD_INCLUS
 add_library(shardbus_gateway OBJECT gateway/admission.cpp gateway/from_json.cpp gateway/gateway.cpp
             gateway/origins.cpp gateway/problem.cpp gateway/query.cpp gateway/routes.cpp
             gateway/static_files.cpp gateway/streams.cpp gateway/to_json.cpp server/exchange.cpp
-            server/message.cpp server/server.cpp text.cpp ../core/access/policy.cpp
-            ../wire/text.cpp)
+            server/graceful_close.cpp server/message.cpp server/server.cpp text.cpp
+            ../core/access/policy.cpp ../wire/text.cpp)
 shardbus_precompile(shardbus_gateway optimised)
 
 # The sources of other folders are those that libshardbus does not export.
 add_library(shardbus_http SHARED application_data.cpp collector.cpp console_api.cpp endpoint.cpp
             health.cpp metrics.cpp metrics_page.cpp node_queries.cpp otlp_encoding.cpp
-            otlp_exporter.cpp preview.cpp server/listener.cpp server/tls.cpp token.cpp
-            worker_metrics.cpp ../security/files.cpp ../security/key_text.cpp
+            otlp_exporter.cpp preview.cpp server/listener.cpp server/tcp_state.cpp server/tls.cpp
+            token.cpp worker_metrics.cpp ../security/files.cpp ../security/key_text.cpp
             ../transport/endpoint.cpp ../transport/ip_address.cpp ${console_source}
             $<TARGET_OBJECTS:shardbus_gateway> $<TARGET_OBJECTS:shardbus_access_file>)
 add_library(shardbus::http ALIAS shardbus_http)

@@ -118,8 +118,9 @@ class HttpEndpoint::Impl {
     if (path == "/healthz") return health_verdict(liveness_.why_dead(node_), admitted);
     if (path == "/readyz") {
       const Result<http::Json> status = node_.ask("", "status");
-      return health_verdict(status ? http::why_unready(*status) : status.error().message(),
-                            admitted);
+      std::string why = status ? http::why_unready(*status) : status.error().message();
+      if (why.empty() && gateway_ && gateway_().closing) why = "the gateway is closing";
+      return health_verdict(why, admitted);
     }
     if (!admitted) return unauthorised();
     if (path == "/metrics") {

@@ -194,5 +194,5 @@ def test_a_stop_ends_waiting_calls_and_streams():
         assert (worker.line(), next(values)) == ("hanging", 0)
         node.terminate()
         assert finished(response_on(waiting)).json["may_have_happened"]
-        assert list(values) in ([], [("error", "stopped")])
-        assert node.wait() >= 0  # the handler may make the leave time out, but no signal ends it
+        assert list(values) == []
+        assert node.wait() == 6

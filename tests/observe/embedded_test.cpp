@@ -344,6 +344,34 @@ TEST(EmbeddedGateway, EndsAWaitingCallAndMayOutliveItsNode) {
   EXPECT_EQ(gateway->stats().responses, (std::map<int, std::uint64_t>{{200, 1}, {503, 1}}));
 }
 
+TEST(EmbeddedGateway, ClosesAloneOrWithItsNode) {
+  static std::promise<void> slow_entered, slow_released;
+  struct Slow {
+    void handle(const Add&) {
+      slow_entered.set_value();
+      slow_released.get_future().wait();
+    }
+  };
+  NodeOptions pooled;
+  pooled.workers = 1;
+  Node node = start_hops(pooled);
+  node.host<Slow>("slow", {.shard_count = 1}, on<Add>("add")).check();
+  const GatewayOptions options{.listen = "127.0.0.1:0", .call_timeout = kPatience};
+  Gateway gateway = Gateway::start(node, options).value();
+  auto call = std::async(std::launch::async, [&] {
+    return round_trip(gateway.url(), "POST /v1/slow/a/add HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
+  });
+  slow_entered.get_future().wait();
+  EXPECT_THAT(gateway.close({}).message(), HasSubstr("timeout: the gateway cut 1 of"));
+  EXPECT_THAT(call.get(), HasSubstr(R"("code":"unknown_outcome")"));
+  slow_released.set_value();
+  EXPECT_TRUE(node.entity("hop", "a").ask<int>("add", Add{}));
+  gateway = Gateway::start(node, options).value();
+  EXPECT_TRUE(gateway.leave(node, milliseconds::max()));
+  EXPECT_TRUE(gateway.close(kPatience));
+  EXPECT_EQ(node.entity("hop", "a").tell("add", Add{}).code(), Errc::stopped);
+}
+
 TEST(Traffic, ANodeSeesItsOwnHotKey) {
   const Node node = start_hops({});
   EXPECT_TRUE(node.control().traffic().value().keys.empty());

@@ -35,9 +35,10 @@ Status check_exposure(const GatewayOptions& options, const std::string& address)
 }
 
 Status check_limits(const GatewayOptions& options) {
-  for (const auto& [name, value] : {std::pair("call_timeout", options.call_timeout),
-                                    std::pair("request_timeout", options.request_timeout),
-                                    std::pair("idle_timeout", options.idle_timeout)}) {
+  for (const auto& [name, value] :
+       {std::pair("call_timeout", options.call_timeout),
+        std::pair("request_timeout", options.request_timeout),
+        std::pair("idle_timeout", options.idle_timeout), std::pair("linger", options.linger)}) {
     if (value.count() < 1 || value.count() > wire::kTimeLeftMsMax)
       return about(name, {Errc::invalid_argument, "must be from 1 ms to a day"});
   }
@@ -77,6 +78,22 @@ void fit_descriptor_limit(GatewayOptions& options) {
               "max_connections=" + std::to_string(fitting) + "; raise ulimit -n for more");
 }
 
+// A node that leaves refuses new calls, so it waits for the requests that are still arriving. It
+// keeps half of the time, because a slow client must not cost entities their state.
+Status close_gracefully(http::Server& server, Node* leaving, milliseconds time) {
+  time = std::clamp<milliseconds>(time, {}, std::chrono::years(1));
+  const http::Clock::time_point deadline = http::Clock::now() + time;
+  server.begin_close(deadline - time / 2);
+  const auto rest = std::chrono::ceil<milliseconds>(deadline - http::Clock::now());
+  Status left = leaving == nullptr ? Status() : leaving->leave(std::max(rest, milliseconds(0)));
+  const std::size_t cut = server.finish_close(deadline);
+  if (cut == 0) return left;
+  const std::string text =
+      "the gateway cut " + std::to_string(cut) + " of its requests: allow more time";
+  if (left) return {Errc::timeout, text};
+  return {left.code(), left.text() + (left.text().empty() ? "" : "; ") + text};
+}
+
 }  // namespace
 
 class Gateway::Impl {
@@ -94,6 +111,7 @@ class Gateway::Impl {
                 .request_timeout = options.request_timeout,
                 .idle_timeout = options.idle_timeout,
                 .evict_after = milliseconds(1000),
+                .linger = options.linger,
                 .handle = [this](http::Exchange& exchange) { routes.handle(exchange); },
                 .refuse = [this](http::Refusal why) { return http::problem(why, options); }}) {}
 
@@ -154,13 +172,22 @@ Status Gateway::reload_tls() {
   return impl_->server.reload_tls();
 }
 
+Status Gateway::close(milliseconds deadline) {
+  return close_gracefully(impl_->server, nullptr, deadline);
+}
+
+Status Gateway::leave(Node& node, milliseconds deadline) {
+  return close_gracefully(impl_->server, &node, deadline);
+}
+
 GatewayStats Gateway::stats() const {
   const http::Server& server = impl_->server;
   GatewayStats now{server.connections(),
                    server.options().connections,
                    impl_->streams.size(),
                    server.budget()->used,
-                   {{200, 0}}};
+                   {{200, 0}},
+                   server.is_closing()};
   for (int status = 0; status < http::Server::kStatusEnd; ++status) {
     if (const std::uint64_t count = server.responses(status)) now.responses[status] = count;
   }

@@ -19,8 +19,8 @@ bool is_get(const Exchange& exchange) {
 }
 
 // Whether a header such as "a;q=1, b" has this item.
-bool lists(const Exchange& exchange, std::string_view header, std::string_view item) {
-  for (std::string_view rest = exchange.header(header).value_or(""); !rest.empty();) {
+bool lists(std::string_view list, std::string_view item) {
+  for (std::string_view rest = list; !rest.empty();) {
     std::string_view one = take_until(rest, ',');
     if (lower_case(transport::trimmed(take_until(one, ';'))) == item) return true;
   }
@@ -74,6 +74,21 @@ Outgoing addressed(const Exchange& exchange, std::string_view payload, std::stri
   return {path[1], path[2], path[3], payload, headers};
 }
 
+template <auto convert>
+Response as_json(std::string_view payload) {
+  Result<std::string> json = convert(payload);
+  return json ? Response{200, std::move(*json), "application/json"} : problem(502, json.error());
+}
+
+Response accepted_as(const char* preference) {
+  return {202, "", nullptr, {{"Preference-Applied", preference}}};
+}
+
+void fail_call(Exchange& exchange, const Status& error) {
+  if (error.code() == Errc::stopped || error.cause() == kCauseNodeStopped) exchange.count_as_cut();
+  exchange.respond(problem(error));
+}
+
 }  // namespace
 
 void Routes::handle(Exchange& exchange) const {
@@ -108,7 +123,7 @@ void Routes::query(Exchange& exchange) const {
   if (!caller || !admission.check_query(exchange, *caller, type)) return;
   const Result<std::string> payload = pack_query(type, exchange.target());
   if (!payload) return bad_request(exchange, payload.error().text());
-  ask(exchange, {access::kNodeType, "", "query", *payload}, page_to_json);
+  ask(exchange, {access::kNodeType, "", "query", *payload}, as_json<page_to_json>);
 }
 
 void Routes::call(Exchange& exchange) const {
@@ -116,7 +131,8 @@ void Routes::call(Exchange& exchange) const {
   if (!reads && exchange.method() != "POST")
     return exchange.respond(wrong_method("GET, HEAD, POST"));
   const Target& target = exchange.target();
-  const bool stream = exchange.method() == "GET" && lists(exchange, "Accept", "text/event-stream");
+  const bool stream = exchange.method() == "GET" &&
+                      lists(exchange.header("Accept").value_or(""), "text/event-stream");
   std::optional<Caller> caller = admission.authenticate(exchange, stream);
   if (!caller || !admission.check_call(exchange, *caller, target.segments[1], target.segments[3]))
     return;
@@ -140,7 +156,7 @@ void Routes::get(Exchange& exchange, Caller caller, bool stream) const {
   if (stream)
     return streams.open(server, exchange, std::move(caller), via,
                         addressed(exchange, *payload, {}));
-  ask(exchange, addressed(exchange, *payload, message_headers(exchange, "")), to_json);
+  ask(exchange, addressed(exchange, *payload, message_headers(exchange, "")), as_json<to_json>);
 }
 
 void Routes::post(Exchange& exchange, const std::string& client, std::string_view body) const {
@@ -150,9 +166,20 @@ void Routes::post(Exchange& exchange, const std::string& client, std::string_vie
   if (!operation) return bad_request(exchange, operation.error().text());
   const std::string headers = message_headers(exchange, *operation);
   const Outgoing message = addressed(exchange, *payload, headers);
-  if (!lists(exchange, "Prefer", "respond-async")) return ask(exchange, message, to_json);
-  if (const Status told = via->tell(message); !told) return exchange.respond(problem(told));
-  exchange.respond({202, "", nullptr, {{"Preference-Applied", "respond-async"}}});
+  const std::string preferences = exchange.header_list("Prefer");
+  if (lists(preferences, "stored")) return enqueue(exchange, message);
+  if (!lists(preferences, "respond-async")) return ask(exchange, message, as_json<to_json>);
+  if (const Status told = via->tell(message); !told) return fail_call(exchange, told);
+  exchange.respond(accepted_as("respond-async"));
+}
+
+// See lib/wire/ENQUEUE.md.
+void Routes::enqueue(Exchange& exchange, const Outgoing& message) const {
+  Packed request{"\x92"};
+  request.add(message.type);
+  request.add_binary(message.payload);
+  ask(exchange, {"$enqueue", message.id, message.method, request.bytes, message.headers},
+      [](std::string_view) { return accepted_as("stored"); });
 }
 
 // The node's thread only copies the reply, and the server's renders it.
@@ -166,10 +193,7 @@ void Routes::ask(Exchange& exchange, const Outgoing& message, Render render) con
                             status = reply.status(),
                             payload = std::string(reply.ok() ? reply.payload : "")]() mutable {
                held.release();
-               if (!status) return to->respond(problem(status));
-               Result<std::string> json = render(payload);
-               to->respond(json ? Response{200, std::move(*json), "application/json"}
-                                : problem(502, json.error()));
+               status ? to->respond(render(payload)) : fail_call(*to, status);
              });
            });
 }

@@ -17,13 +17,14 @@ struct Routes {
   Server& server;
 
  private:
-  using Render = Result<std::string> (*)(std::string_view payload);
+  using Render = Response (*)(std::string_view payload);
 
   void session(Exchange& exchange) const;
   void query(Exchange& exchange) const;
   void call(Exchange& exchange) const;
   void get(Exchange& exchange, Caller caller, bool stream) const;
   void post(Exchange& exchange, const std::string& client, std::string_view body) const;
+  void enqueue(Exchange& exchange, const Outgoing& message) const;
   void ask(Exchange& exchange, const Outgoing& message, Render render) const;
 };
 

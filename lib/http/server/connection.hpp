@@ -20,8 +20,10 @@ struct Connection {
   Clock::time_point idle_since{};
   std::shared_ptr<Exchange> exchange{};  // null between requests
   std::list<Connection>::iterator position{};
-  bool surplus = false;  // accepted only to be told that the server is full
-  bool cut = false;      // shut down, which libmicrohttpd has yet to notice
+  bool surplus = false;        // accepted only to be told that the server is full
+  bool reusable = false;       // its response has begun, and has not announced a close
+  bool owed_response = false;  // to its last request, unless that is a stream or counted as cut
+  bool cut = false;            // shut down, which libmicrohttpd has yet to notice
 };
 
 }  // namespace shardbus::http

@@ -8,6 +8,7 @@
 #include <charconv>
 
 #include "http/server/server.hpp"
+#include "http/text.hpp"
 #include "transport/endpoint.hpp"
 #include "transport/ip_address.hpp"
 
@@ -34,6 +35,24 @@ std::optional<std::string_view> Exchange::header(std::string_view name) const {
                                     &value, &size) != MHD_YES)
     return std::nullopt;
   return transport::trimmed({value, size});
+}
+
+std::string Exchange::header_list(std::string_view name) const {
+  if (!header(name)) return {};
+  struct Search {
+    std::string name, values;
+  } search{lower_case(name), {}};
+  const auto visit = [](void* context, MHD_ValueKind, const char* key, const char* value) {
+    Search& found = *static_cast<Search*>(context);
+    try {
+      if (value != nullptr && lower_case(key) == found.name) found.values.append(value) += ',';
+    } catch (const std::exception&) {
+      return MHD_NO;
+    }
+    return MHD_YES;
+  };
+  MHD_get_connection_values(connection_.handle, MHD_HEADER_KIND, visit, &search);
+  return std::move(search.values);
 }
 
 std::string Exchange::peer() const {
@@ -93,10 +112,15 @@ bool Exchange::on_deadline() {
 }
 
 void Exchange::on_stop() {
-  if (is_streaming()) return finish("");
+  if (!is_arriving()) end_stream();
+  if (is_answered()) return;
+  count_as_cut();
   if (stage_ == Stage::head) return;
-  respond(server_.options().refuse(stage_ == Stage::working && !source_ ? Refusal::abandoned
-                                                                        : Refusal::stopping));
+  respond(server_.options().refuse(is_arriving() ? Refusal::stopping : Refusal::abandoned));
+}
+
+void Exchange::count_as_cut() {
+  if (!is_answered()) server_.count_cut(connection_);
 }
 
 void Exchange::on_end() {
@@ -151,6 +175,8 @@ bool Exchange::queue_response() {
   const std::unique_ptr<MHD_Response, decltype(&MHD_destroy_response)> response(
       std::exchange(response_, nullptr), &MHD_destroy_response);
   server_.count_response(status_);
+  connection_.reusable = !server_.close_.begun();
+  if (!connection_.reusable) MHD_add_response_header(response.get(), "Connection", "close");
   return MHD_queue_response(connection_.handle, static_cast<unsigned>(status_), response.get()) ==
          MHD_YES;
 }
@@ -179,6 +205,7 @@ void Exchange::stream_from(std::shared_ptr<EventSource> source) {
   const int unsent_max = 16 << 10;
   ::setsockopt(connection_.socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, sizeof unsent_max);
   server_.notice_hangup(connection_);
+  connection_.owed_response = false;
   source_ = std::move(source);
   pulled_ = true;
   source_->pull();
@@ -195,6 +222,12 @@ void Exchange::finish(std::string last_event) {
   if (!source_) return;
   bytes_ = std::move(last_event);
   if (written_ == 0) event_.reset();
+  wake_stream();
+  source_.reset();
+}
+
+void Exchange::end_stream() {
+  if (!source_) return;
   wake_stream();
   source_.reset();
 }

@@ -36,9 +36,11 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   Exchange(Server& server, Connection& connection, std::string_view target);
 
   [[nodiscard]] const Target& target() const { return target_; }
-  // These three are for the request's handler and its body handler only.
+  // These four are for the request's handler and its body handler only.
   [[nodiscard]] std::string_view method() const { return method_; }
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;
+  // All headers of this name, joined by commas.
+  [[nodiscard]] std::string header_list(std::string_view name) const;
   [[nodiscard]] std::string peer() const;
 
   void read_body(BodyHandler then) { on_body_ = std::move(then); }
@@ -46,6 +48,8 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   void add_header(const char* name, std::string value);
   void respond(Response response);
   void respond_with_file(Descriptor file, std::uint64_t size, const char* content_type);
+  // The request fails because of a stop. If the server is closing, it reports that.
+  void count_as_cut();
 
   // The response begins with the first event or heartbeat. Until then, `respond` can replace it.
   void stream_from(std::shared_ptr<EventSource> source);
@@ -56,6 +60,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   void finish(std::string last_event);
 
  private:
+  friend class GracefulClose;
   friend class Server;
   enum class Stage : std::uint8_t { head, body, working, writing, streaming, over };
 
@@ -69,6 +74,10 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   void on_end();
 
   [[nodiscard]] bool is_answered() const { return stage_ >= Stage::writing; }
+  [[nodiscard]] bool is_arriving() const { return stage_ <= Stage::body; }
+  [[nodiscard]] bool awaits_event() const { return source_ != nullptr; }
+  // With 200 and no error, so that its client reconnects. Does nothing for other requests.
+  void end_stream();
   void begin_response(int status, MHD_Response* response, const char* type, std::uint64_t size);
   void interrupt(const Response& response);
   void wake_stream();

@@ -10,6 +10,7 @@
 #include <cstring>
 #include <system_error>
 
+#include "http/server/tcp_state.hpp"
 #include "transport/ip_address.hpp"
 #include "transport/threads.hpp"
 
@@ -18,7 +19,8 @@ namespace shardbus::http {
 namespace {
 
 constexpr milliseconds kCheckInterval{200};
-constexpr milliseconds kPartingTime{5000};  // for a surplus or closing connection
+constexpr milliseconds kCloseCheckInterval{10};  // no event says that data was acknowledged
+constexpr milliseconds kPartingTime{5000};       // for a surplus or closing connection
 
 // False: the client has closed its side.
 bool discard_input(int socket) {
@@ -49,6 +51,9 @@ struct Server::Callbacks {
         MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context);
     if (connection == nullptr || connection->cut) return nullptr;
     if (!connection->surplus) connection->deadline = server.now_ + server.options_.request_timeout;
+    connection->reusable = false;
+    connection->owed_response = true;
+    if (server.close_.begun()) server.close_.on_request();
     connection->exchange =
         std::make_shared<Exchange>(server, *connection, target == nullptr ? "" : target);
     return connection;
@@ -93,7 +98,7 @@ Server::Server(ServerOptions options)
 
 Server::~Server() {
   if (thread_.joinable()) {
-    mailbox_->post([this] { begin_stop(); });
+    mailbox_->post([this] { begin_stop(std::chrono::seconds(1)); });
     thread_.join();
   }
   if (daemon_ != nullptr) MHD_stop_daemon(daemon_);
@@ -136,6 +141,24 @@ Status Server::start(Listener listener) {
   return {};
 }
 
+void Server::begin_close(Clock::time_point limit) {
+  // A request that comes at the end of the linger time must still arrive within the limit.
+  const Clock::time_point linger_limit = limit - (limit - Clock::now()) / 4;
+  close_requested_ = true;
+  mailbox_->post([this, linger_limit] { close_.begin(linger_limit); });
+  close_.wait_received(limit);
+}
+
+std::size_t Server::finish_close(Clock::time_point deadline) {
+  if (outcome_.wait_until(deadline) != std::future_status::ready)
+    mailbox_->post([this] { begin_stop({}); });
+  return outcome_.get();
+}
+
+void Server::count_cut(Connection& connection) {
+  if (close_.begun() && std::exchange(connection.owed_response, false)) ++cut_requests_;
+}
+
 bool Server::subscribe(int descriptor, std::uint32_t events, void* tag) {
   epoll_event event{events, {tag}};
   return ::epoll_ctl(events_.get(), EPOLL_CTL_ADD, descriptor, &event) == 0;
@@ -153,19 +176,35 @@ void Server::run() {
   const auto is_writing = [](const Connection& one) {
     return one.exchange && one.exchange->is_answered();
   };
-  while (!is_stopping() || (now_ < stop_by_ && std::ranges::any_of(connections_, is_writing)))
-    run_once();
+  while (!is_stopping() && !close_.done()) run_once();
+  while (now_ < stop_by_ && std::ranges::any_of(connections_, is_writing)) run_once();
+  // A refusal takes libmicrohttpd a few rounds to write, none of which waits.
+  for (int round = 0; round < 4 && has_ready_io(); ++round) MHD_run(daemon_);
   // libmicrohttpd aborts if it is stopped with a suspended connection.
-  for (Connection& one : connections_) cut(one);
+  for (Connection& one : connections_) {
+    // There is no exchange until the request line is complete.
+    const bool arriving = !one.exchange && !one.credentials && client_sent_last(one.socket);
+    one.owed_response |= arriving;
+    if (!one.cut && (one.exchange || arriving)) count_cut(one);
+    cut(one);
+  }
   MHD_run(daemon_);
   MHD_stop_daemon(std::exchange(daemon_, nullptr));
+  closing_.clear();
+  mailbox_->close();
+  ended_.set_value(cut_requests_ + close_.end());
+}
+
+bool Server::has_ready_io() const {
+  MHD_UNSIGNED_LONG_LONG due = 0;
+  return MHD_get_timeout(daemon_, &due) == MHD_YES && due == 0;
 }
 
 void Server::run_once() {
   const bool quiet = accepting_ && connections_.empty() && closing_.empty();
   int wait_ms = quiet ? -1 : static_cast<int>(kCheckInterval.count());
-  if (MHD_UNSIGNED_LONG_LONG due = 0; MHD_get_timeout(daemon_, &due) == MHD_YES && due == 0)
-    wait_ms = 0;
+  if (close_.begun()) wait_ms = static_cast<int>(kCloseCheckInterval.count());
+  if (has_ready_io()) wait_ms = 0;
   std::array<epoll_event, 128> ready;
   const int count = ::epoll_wait(events_.get(), ready.data(), ready.size(), wait_ms);
   now_ = Clock::now();
@@ -183,9 +222,10 @@ void Server::run_once() {
     }
   }
   // Not in the loop: libmicrohttpd may free connections that later events point to.
-  if (newcomers && !is_stopping()) accept_some();
+  if (newcomers && is_listening()) accept_some();
   if (now_ >= next_check_) check_deadlines();
   MHD_run(daemon_);  // last, as nothing else wakes it for the connections that were resumed
+  if (close_.begun()) close_.step();
 }
 
 void Server::run_posted() {
@@ -258,6 +298,7 @@ void Server::on_close(Connection& connection) {
   const bool was_cut = connection.cut;
   if (!was_cut && !connection.surplus) --admitted_;
   unsubscribe(socket);
+  if (!was_cut && connection.owed_response) close_.await_delivery(socket);
   connections_.erase(connection.position);
   if (was_cut || closing_.size() >= kSpareConnections || !discard_input(socket)) return;
   ::shutdown(socket, SHUT_WR);
@@ -286,14 +327,18 @@ void Server::check_deadlines() {
     if (now_ >= one.deadline && !(one.exchange && one.exchange->on_deadline())) cut(one);
   }
   drain_closing();
-  if (!accepting_ && !is_stopping())
+  if (!accepting_ && is_listening())
     accepting_ = subscribe(listener_.socket.get(), EPOLLIN, &listener_);
 }
 
-void Server::begin_stop() {
-  stop_by_ = now_ + std::chrono::seconds(1);
+void Server::close_listener() {
   unsubscribe(listener_.socket.get());
   listener_.socket = Descriptor();
+}
+
+void Server::begin_stop(milliseconds time_to_read) {
+  stop_by_ = now_ + time_to_read;
+  close_listener();
   for (Connection& one : connections_) {
     if (one.exchange) one.exchange->on_stop();
   }

@@ -13,6 +13,7 @@
 #include "http/server/tls.hpp"
 
 struct MHD_Daemon;
+#include "http/server/graceful_close.hpp"
 
 namespace shardbus::http {
 
@@ -38,6 +39,7 @@ struct ServerOptions {
   milliseconds request_timeout{};
   milliseconds idle_timeout{};
   milliseconds evict_after{};  // how long a connection is idle before a new one may replace it
+  milliseconds linger{};       // see GracefulClose
   std::function<void(Exchange&)> handle{};  // called when the head has arrived; must not block
   std::function<Response(Refusal)> refuse{};
 };
@@ -58,6 +60,11 @@ class Server {
   // Errors: exhausted, and those of check_tls.
   Status start(Listener listener);
   Status reload_tls() { return tls_.load(); }
+  // Starts a GracefulClose, and waits until all requests have arrived, or until `limit`.
+  void begin_close(Clock::time_point limit);
+  // Then waits for their responses. Returns the number of requests that were cut.
+  std::size_t finish_close(Clock::time_point deadline);
+  [[nodiscard]] bool is_closing() const { return close_requested_; }
 
   [[nodiscard]] const std::string& url() const { return listener_.url; }
   [[nodiscard]] const ServerOptions& options() const { return options_; }
@@ -68,6 +75,7 @@ class Server {
 
  private:
   friend class Exchange;
+  friend class GracefulClose;
   struct Callbacks;
   // Closing a socket with unread input would reset it, and the client would miss its refusal.
   struct Closing {
@@ -77,6 +85,8 @@ class Server {
 
   [[nodiscard]] Clock::time_point now() const { return now_; }
   [[nodiscard]] bool is_stopping() const { return stop_by_ != Clock::time_point::max(); }
+  [[nodiscard]] bool is_listening() const { return listener_.socket.get() >= 0; }
+  void count_cut(Connection& connection);
   void count_response(int status) { ++responses_.at(status); }
   // libmicrohttpd does not watch the socket of a suspended connection.
   void notice_hangup(Connection& connection);
@@ -85,6 +95,7 @@ class Server {
   void unsubscribe(int descriptor);
   void run();
   void run_once();
+  [[nodiscard]] bool has_ready_io() const;
   void run_posted();
   void accept_some();
   bool make_room();
@@ -94,7 +105,8 @@ class Server {
   void cut(Connection& connection);
   void drain_closing();
   void check_deadlines();
-  void begin_stop();
+  void close_listener();
+  void begin_stop(milliseconds time_to_read);
 
   const ServerOptions options_;
   TlsIdentity tls_;
@@ -109,6 +121,11 @@ class Server {
   Clock::time_point now_{}, next_check_{}, stop_by_ = Clock::time_point::max();
   std::atomic<std::size_t> admitted_{0};  // connections that are neither surplus nor cut
   std::array<std::atomic<std::uint64_t>, kStatusEnd> responses_{};
+  GracefulClose close_{*this};
+  std::atomic<bool> close_requested_{false};
+  std::size_t cut_requests_ = 0;
+  std::promise<std::size_t> ended_;  // with the final number of those
+  const std::shared_future<std::size_t> outcome_ = ended_.get_future();
   std::thread thread_;
 };
 
