@@ -156,6 +156,19 @@ void add_tell(CLI::App& app, const Globals& globals) {
   });
 }
 
+void add_enqueue(CLI::App& app, const Globals& globals) {
+  auto arguments = std::make_shared<EntityArguments>();
+  CLI::App& command = add_command(app, "enqueue", "Store a message, to be handled once.");
+  add_message(command, *arguments);
+  on_parsed(command, arguments, [&globals](const EntityArguments& given) {
+    const std::string payload = payload_of(given);
+    Session session(globals);
+    if (!given.operation.empty()) session.use_operation(given.operation);
+    session.enqueue({given.type, given.id, given.method, payload});
+    if (globals.json) print_json({{"enqueued", true}});
+  });
+}
+
 // The built-in types look at a payload before they do anything with it.
 [[noreturn]] void refuse_ask(const EntityArguments& given, const shardbus::Status& error) {
   if (error.code() == shardbus::Errc::rejected) {
@@ -375,6 +388,7 @@ void add_commands(CLI::App& app, const Globals& globals) {
   add_shards(app, globals);
   add_where(app, globals);
   add_tell(app, globals);
+  add_enqueue(app, globals);
   add_ask(app, globals);
   add_watch(app, globals);
   add_activate(app, globals);

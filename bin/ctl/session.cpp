@@ -232,6 +232,11 @@ void Session::tell(const shardbus::Outgoing& message) {
   if (const Status flushed = client_.flush(globals_.timeout); !flushed) fail(flushed);
 }
 
+void Session::enqueue(const shardbus::Outgoing& message) {
+  const auto stored = shardbus::detail::enqueuing(via_)->ask_and_wait(message, globals_.timeout);
+  if (!stored) fail(stored.error());
+}
+
 void Session::use_operation(const std::string& id) {
   via_ = client_.entity("", "").with_operation(id).messenger();
 }

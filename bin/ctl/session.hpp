@@ -65,6 +65,8 @@ class Session {
   std::future<shardbus::Status> start_call(const shardbus::Outgoing& message);
   // Returns once the node has accepted the message.
   void tell(const shardbus::Outgoing& message);
+  // Returns once the message is stored.
+  void enqueue(const shardbus::Outgoing& message);
 
   // Later messages carry this operation id.
   void use_operation(const std::string& id);

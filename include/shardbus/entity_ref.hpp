@@ -79,6 +79,8 @@ SHARDBUS_EXPORT std::shared_ptr<Messenger> with_trace(std::shared_ptr<Messenger>
                                                       std::string_view tracestate);
 SHARDBUS_EXPORT std::shared_ptr<Messenger> with_cancellation(std::shared_ptr<Messenger> via,
                                                              std::stop_token stop);
+// Its asks are stored tells.
+SHARDBUS_EXPORT std::shared_ptr<Messenger> enqueuing(std::shared_ptr<Messenger> via);
 SHARDBUS_EXPORT Status tell_wait(Messenger& via, const Outgoing& message, milliseconds timeout);
 SHARDBUS_EXPORT Result<std::uint32_t> shard_id(std::shared_ptr<Messenger> via,
                                                const std::string& type, const std::string& id,
@@ -154,6 +156,27 @@ class EntityRef {
     return {via_, type_, id_, std::string(method), std::string(pack(message)), timeout};
   }
 
+  // Stores the message, and waits until it is committed, even if the type has no worker now. It is
+  // then handled once and in order, or becomes a dead letter; see lib/docs/stored-tells.md.
+  // Errors: as `ask`; mailbox_full (its queue is full), config_mismatch (there is no store),
+  // version_mismatch (a node is too old).
+  template <class M = msgpack::type::nil_t>
+  Result<void> enqueue(std::string_view method, const M& message = {},
+                       milliseconds timeout = kDefaultAskTimeout) const {
+    return queue().ask<void>(method, message, timeout);
+  }
+  // Calls `done(Result<void>)` instead of waiting, as `ask` does.
+  template <class M, class Done>
+  void enqueue(std::string_view method, const M& message, milliseconds timeout, Done done) const {
+    queue().ask<void>(method, message, timeout, std::move(done));
+  }
+  // `co_await ref.enqueue_async("add", add)`, as `ask_async`.
+  template <class M = msgpack::type::nil_t>
+  auto enqueue_async(std::string_view method, M&& message = {},
+                     milliseconds timeout = kDefaultAskTimeout) const {
+    return queue().ask_async<void>(method, std::forward<M>(message), timeout);
+  }
+
   // Follows the result of a read-only method: `for (const auto& map : show.watch<Map>("map"))`.
   template <class R, class M = msgpack::type::nil_t>
   [[nodiscard]] Watch<R> watch(std::string_view method, const M& message = {}) const {
@@ -207,6 +230,8 @@ class EntityRef {
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const { return via_; }
 
  private:
+  [[nodiscard]] EntityRef queue() const { return {detail::enqueuing(via_), type_, id_}; }
+
   std::shared_ptr<Messenger> via_;
   std::string type_;
   std::string id_;

@@ -10,6 +10,7 @@
 #include "wire/headers.hpp"
 #include "wire/limits.hpp"
 #include "wire/writer.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::detail {
 namespace {
@@ -103,6 +104,7 @@ bool RetriedAsk::after_attempt(const ReplyView& reply, Time now) {
                                      reply.status().message()};
   }
   if (info.retry == Retry::no || ++attempts_ == policy_.max_attempts) return false;
+  if (reply.error == Errc::no_such_type && message_.type == wire::kEnqueue) return false;
   if (info.may_have_happened && !std::exchange(uncertain_, true))
     message_.headers = wire::with_repeat(message_.headers);
   return begin(Step::backoff, now);

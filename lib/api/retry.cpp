@@ -10,6 +10,7 @@
 #include "runtime/entity/handler_scope.hpp"
 #include "shardbus/entity_ref.hpp"
 #include "wire/calls_codec.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus {
 
@@ -83,7 +84,7 @@ class RetryMessenger final : public Messenger, public ReplySource {
 
  private:
   // Nodes do not deduplicate administrative asks.
-  static bool repeatable(const Outgoing& message) { return !message.type.starts_with('$'); }
+  static bool repeatable(const Outgoing& message) { return !message.type.starts_with('$') || message.type == wire::kEnqueue; }
 
   std::shared_ptr<Messenger> inner_;
   AskRetryPolicy policy_;

@@ -32,6 +32,13 @@ struct Sending {
   milliseconds timeout{};
 };
 
+ReplyCallback reply_callback(shardbus_reply_callback done, void* user) {
+  required(done, "done");
+  return [done, user](const ReplyView& reply) {
+    done(user, static_cast<shardbus_errc>(reply.error), bytes_of(reply.ok() ? reply.payload : reply.text));
+  };
+}
+
 }  // namespace
 }  // namespace shardbus::capi
 
@@ -63,11 +70,24 @@ shardbus_errc shardbus_ask_async(shardbus_caller* caller, const shardbus_message
                                  shardbus_reply_callback done, void* user) {
   return capi::guarded([&] {
     const capi::Sending ask(caller, message);
-    capi::required(done, "done");
-    ask.via->ask(ask.message, ask.ask_timeout(), [done, user](const shardbus::ReplyView& reply) {
-      done(user, static_cast<shardbus_errc>(reply.error),
-           capi::bytes_of(reply.ok() ? reply.payload : reply.text));
-    });
+    ask.via->ask(ask.message, ask.ask_timeout(), capi::reply_callback(done, user));
+    return shardbus::Status();
+  });
+}
+
+shardbus_errc shardbus_enqueue(shardbus_caller* caller, const shardbus_message* message) {
+  return capi::guarded([&] {
+    const capi::Sending tell(caller, message);
+    const auto stored = shardbus::detail::enqueuing(tell.via)->ask_and_wait(tell.message, tell.ask_timeout());
+    return stored ? shardbus::Status() : stored.error();
+  });
+}
+
+shardbus_errc shardbus_enqueue_async(shardbus_caller* caller, const shardbus_message* message,
+                                     shardbus_reply_callback done, void* user) {
+  return capi::guarded([&] {
+    const capi::Sending tell(caller, message);
+    shardbus::detail::enqueuing(tell.via)->ask(tell.message, tell.ask_timeout(), capi::reply_callback(done, user));
     return shardbus::Status();
   });
 }

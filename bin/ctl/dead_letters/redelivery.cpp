@@ -32,7 +32,7 @@ std::string redelivery_headers(const StoredLetter& letter, const std::string& op
     fail({shardbus::Errc::store_corrupt,
           "the headers of letter " + std::to_string(letter.number) + " are no map; remove it"});
   std::string own = derived_operation(letter);
-  bool needs_caller = true;
+  bool needs_caller = !letter.sender_type.starts_with('$');  // a queue is no caller
   for (const msgpack::object_kv& entry : stored->via.map) {
     const std::string_view key = header_text(entry.key);
     if (key == "op" && !header_text(entry.val).empty()) own = header_text(entry.val);

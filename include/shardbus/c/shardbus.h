@@ -79,6 +79,12 @@ shardbus_errc shardbus_ask(shardbus_caller* caller, const shardbus_message* mess
 // If this returns an error, `done` is not called.
 shardbus_errc shardbus_ask_async(shardbus_caller* caller, const shardbus_message* message,
                                  shardbus_reply_callback done, void* user);
+// Waits until the message is stored. It is then handled once, or becomes a dead letter.
+// Errors: those of an ask; mailbox_full (its queue is full), config_mismatch (there is no store).
+shardbus_errc shardbus_enqueue(shardbus_caller* caller, const shardbus_message* message);
+// Calls `done` instead of waiting, unless it returns an error.
+shardbus_errc shardbus_enqueue_async(shardbus_caller* caller, const shardbus_message* message,
+                                     shardbus_reply_callback done, void* user);
 // Valid until the buffer is freed. Both take null.
 shardbus_bytes shardbus_buffer_bytes(const shardbus_buffer* buffer);
 void shardbus_buffer_free(shardbus_buffer* buffer);

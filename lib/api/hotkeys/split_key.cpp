@@ -11,6 +11,7 @@
 #include "shardbus/control.hpp"
 #include "transport/now.hpp"
 #include "transport/validate.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus {
 namespace {
@@ -39,7 +40,8 @@ class SplitMessenger final : public Messenger, public detail::ReplySource {
     if (!splits(message, timeout)) return copies_->via->ask(message, timeout, std::move(done));
     if (!goes_to_all(message))
       return detail::ask_one_copy(copies_, choose(message), message, timeout, std::move(done));
-    detail::ask_all_copies(copies_, reads_.has(message.method) ? merge_ : nullptr, message, timeout,
+    const bool merges = reads_.has(message.method) && message.type != wire::kEnqueue;
+    detail::ask_all_copies(copies_, merges ? merge_ : nullptr, message, timeout,
                            std::move(done));
   }
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override {
@@ -58,7 +60,8 @@ class SplitMessenger final : public Messenger, public detail::ReplySource {
   // An invalid call goes on unchanged, to be refused once.
   [[nodiscard]] bool splits(const Outgoing& message,
                             milliseconds timeout = kDefaultAskTimeout) const {
-    return message.type == copies_->type && message.id == copies_->ids.front() &&
+    const auto stored = message.type == wire::kEnqueue ? wire::parse_enqueue_request(message.payload) : std::nullopt;
+    return (stored ? stored->type : message.type) == copies_->type && message.id == copies_->ids.front() &&
            transport::fault_of(message, timeout) == transport::Fault::none;
   }
   [[nodiscard]] bool goes_to_all(const Outgoing& message) const {

@@ -20,6 +20,7 @@
 #include "runtime/control/control_outputs.hpp"
 #include "runtime/control/control_status.hpp"
 #include "shardbus/status.hpp"
+#include "base/model/queue_support.hpp"
 
 namespace shardbus::control {
 
@@ -79,6 +80,7 @@ class ControlPlane {
   [[nodiscard]] ClusterSide possible_side() const;
   // Whether the last digest of another member lacks the feature.
   [[nodiscard]] bool member_lacks(std::string_view feature) const;
+  [[nodiscard]] QueueSupport queue_support() const;
   [[nodiscard]] Time joined_at() const;  // kNever: not a member yet
   [[nodiscard]] const Vote& vote() const;
   [[nodiscard]] Authority authority() const;

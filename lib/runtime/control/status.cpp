@@ -134,6 +134,19 @@ bool ControlPlane::member_lacks(std::string_view feature) const {
   });
 }
 
+QueueSupport ControlPlane::queue_support() const {
+  QueueCensus census;
+  census.add(parts_->context.config.traits.features);
+  if (census.support() == QueueSupport::older_member || !parts_->roster.in_set())
+    return QueueSupport::unknown;
+  for (const Member& member : members().members) {
+    if (member.node.key == parts_->context.self || member.state >= MemberState::down) continue;
+    const Digest* const heard = parts_->directory.digest_of(member.node.key);
+    heard == nullptr ? census.add_unheard() : census.add(heard->traits.features);
+  }
+  return census.support();
+}
+
 coordinator::AutopilotStatus ControlPlane::autopilot() const {
   if (!parts_->leadership.deciding()) return {};
   return parts_->allocator.core().autopilot();

@@ -19,6 +19,7 @@ class ClusterCommands {
     parts_.context.agreed_members = std::move(keys);
   }
   void set_fingerprints(FingerprintBy by) { parts_.context.fingerprints = by; }
+  void set_queue_support(QueueSupport support) { parts_.queues.set_support(support); }
   // Until when handlers of strict types may start.
   void set_strict_until(Time until);
   void set_known_types(std::vector<HostedType> types);
@@ -62,7 +63,7 @@ class ClusterCommands {
   // Ends a `connect`: of a node that may come again; of one that left in good order; of a dead one.
   void let_go(NodeKey node) { parts_.links.let_go(node); }
   void part_from(NodeKey node) { parts_.topology.on_departing(node); }
-  void bury(NodeKey node) { parts_.topology.on_death(node); }
+  void bury(NodeKey node) { parts_.topology.on_death(node); parts_.queues.on_death(); }
 
  private:
   void dismiss_workers(const TypeInfo& type, const std::string& why);

@@ -7,6 +7,7 @@
 #include "runtime/data/peer_door.hpp"
 #include "runtime/data/storage.hpp"
 #include "runtime/watch/watched_entities.hpp"
+#include "runtime/data/queue_host.hpp"
 
 namespace shardbus::runtime {
 
@@ -37,6 +38,7 @@ struct DataParts {
   PeerDoor peers{context, routing, router, topology};
   PartitionCommands partition_commands{
       context, {shards, router, partition_routes, partition_owner, remote.workers()}};
+  QueueHost queues{context, catalog, links, router, entities};
   std::unique_ptr<Storage> storage{};  // null without a store
   Time born{};
   bool left = false, abandoned = false;

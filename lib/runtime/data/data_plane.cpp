@@ -6,6 +6,7 @@
 #include "base/raised.hpp"
 #include "shardbus/codec.hpp"
 #include "wire/outgoing.hpp"
+#include "runtime/data/enqueue_intake.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -37,6 +38,8 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   parts_.entities.admission.set_watches(parts_.watched);
   parts_.router.set_watches(
       [this](std::uint64_t slot, const wire::Message& ask) { parts_.watchers.on_ask(slot, ask); });
+  parts_.router.set_queues(
+      {std::bind_front(take_enqueue, std::ref(parts_)), [this] { parts_.queues.want(); }});
   if (!parts_.context.config.store.custom && !parts_.context.config.remember.custom) return;
   parts_.storage = std::make_unique<Storage>(*this);
   if (parts_.context.config.test == nullptr) return;
@@ -125,6 +128,7 @@ void DataPlane::tick() {
         parts_.left || parts_.abandoned ? 0 : parts_.regions.claim_stored_shards();
     next_claim_ = parts_.context.now + std::max(kSingletonCheck, shards * kClaimPause);
   }
+  if (!parts_.left && !parts_.abandoned) parts_.queues.tick();
   parts_.remote.tick();
   parts_.watched.tick();
   parts_.watchers.tick();

@@ -6,6 +6,7 @@
 #include "wire/cursor.hpp"
 #include "wire/headers.hpp"
 #include "wire/watch_codec.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -43,7 +44,7 @@ std::string query_denial(const access::Rights& rights, std::string_view payload)
   return (named && in.ok()) || rights.admin ? "" : "may not query without naming a type";
 }
 
-// Empty if the rights allow the message. A watch and a query name their subject in the payload.
+// Empty if the rights allow the message. Watches, queries and stored tells name their subject in the payload.
 std::string denial(const access::Rights& rights, const wire::Message& message) {
   if (message.type == access::kNodeType &&
       (message.method == "query" || message.method == "stored_ids"))
@@ -51,6 +52,10 @@ std::string denial(const access::Rights& rights, const wire::Message& message) {
   wire::WatchRequest call{message.type, message.method, {}};
   if (message.type == wire::kWatch)
     call = wire::parse_watch_request(message.payload).value_or(call);
+  if (message.type == wire::kEnqueue) {
+    const auto request = wire::parse_enqueue_request(message.payload);
+    if (request) call.type = request->type;
+  }
   return rights.may_send(call.type, call.method) ? "" : access::why_denied(call.type, call.method);
 }
 

@@ -5,6 +5,7 @@
 #include "shardbus/version.hpp"
 #include "wire/client_map.hpp"
 #include "wire/diagnosis.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -336,6 +337,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->patches = hello.patches;
   session->views = hello.views;
   session->maps = hello.maps;
+  session->enqueue = hello.enqueue && hello.lifecycle;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
@@ -390,6 +392,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.patches = session.patches;
   answer.views = session.views;
   answer.maps = session.maps;
+  answer.enqueue = session.enqueue;
   answer.clock = session.clock;
   answer.workers = session.workers;
   answer.slots = session.slots;
@@ -429,6 +432,7 @@ void FrontDoor::send_table(FrontSession& session) {
     std::erase_if(table.table.types,
                   [&](const TypeTable& type) { return type.name == custom.type; });
   }
+  std::erase_if(table.table.types, [](const TypeTable& one) { return one.name == wire::kEnqueue; });
   // Without the map, the owner of an original shard forwards for those split off it.
   for (TypeTable& type : table.table.types) {
     type.unsettled.clear();

@@ -84,6 +84,11 @@ void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const
              Admission::kWithReserve * config.buffered_bytes);
   gauges.add("outbox_messages", table.outbox().items, Outbox::kNodeLimit.items);
   gauges.add("outbox_bytes", table.outbox().bytes, Outbox::kNodeLimit.bytes);
+  if (std::ranges::none_of(table.shards(), &DurableShard::has_queues)) return;
+  // The limits stop new messages. The queues of a failed node come on top.
+  const Usage limit = QueueGate::kNodeLimit;
+  gauges.add("enqueued_messages", table.enqueued().items, limit.items);
+  gauges.add("enqueued_bytes", table.enqueued().bytes, limit.bytes);
 }
 
 std::optional<milliseconds> Storage::oldest_outbox_message() const {

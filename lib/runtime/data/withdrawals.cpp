@@ -2,6 +2,7 @@
 
 #include "base/raised.hpp"
 #include "wire/outgoing.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -61,7 +62,7 @@ void Withdrawals::flush_all() {
     wire::encode(payload, wire::CancelledAsks{context_.self(), std::move(slots)});
     wire::Message tell = wire::message_of(
         {target.first, target.second, wire::kCancelMethod, payload}, wire::Kind::tell);
-    (void)router_.submit_tell(tell);
+    (void)(tell.type == wire::kEnqueue ? router_.submit_to_queue(tell, 0, kNever) : router_.submit_tell(tell));
   }
 }
 

@@ -118,6 +118,7 @@ void Driver::step(Time now) {
   sync_cluster();
   sync_members();
   sync_fingerprints();
+  sync_queue_support();
   sync_side(now);
   sync_lease();
   measure(now);
@@ -253,6 +254,12 @@ void Driver::sync_fingerprints() {
   port_.run([by_bytes](DataPlane& plane) {
     plane.cluster().set_fingerprints(by_bytes ? FingerprintBy::bytes : FingerprintBy::value);
   });
+}
+
+void Driver::sync_queue_support() {
+  const QueueSupport support = control_->queue_support();
+  if (support == QueueSupport::unknown || std::exchange(synced_.queues, support) == support) return;
+  port_.run([support](DataPlane& plane) { plane.cluster().set_queue_support(support); });
 }
 
 void Driver::sync_side(Time now) {

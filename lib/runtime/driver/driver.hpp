@@ -77,6 +77,7 @@ class Driver {
     Stamp agreed;
     ClusterSide side;
     bool by_bytes = false;
+    QueueSupport queues = QueueSupport::unknown;
     Time side_due{};
     Time busy_due{};
     Time strict_until{};
@@ -92,6 +93,7 @@ class Driver {
   void sync_cluster();
   void sync_members();
   void sync_fingerprints();
+  void sync_queue_support();
   void sync_side(Time now);
   void sync_lease();
   void measure(Time now);

@@ -36,7 +36,7 @@ void DurableTable::trace_commit(DurableShard& shard, const TraceSpan& message) {
 }
 
 Mail& DurableTable::mail(Record& record) {
-  if (record.mail == nullptr) record.mail = std::make_unique<Mail>(outbox_);
+  if (record.mail == nullptr) record.mail = std::make_unique<Mail>(record.shard.has_queues() ? enqueued_ : outbox_);
   return *record.mail;
 }
 
@@ -121,6 +121,13 @@ store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
   }
   open.usage.add(0, bytes);
   return open.writes[record.write];
+}
+
+// A commit removes before it adds, so a copy that the open write adds has to go too.
+void DurableTable::unwrite(Record& sender, std::uint64_t sequence, bool recent) {
+  store::EntityWrite& open = write(sender, sizeof sequence);
+  const auto is_copy = [sequence](const auto& one) { return one.sequence == sequence; };
+  if (!recent || std::erase_if(open.outbox, is_copy) == 0) open.remove_outbox.push_back(sequence);
 }
 
 }  // namespace shardbus::runtime

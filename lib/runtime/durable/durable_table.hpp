@@ -16,6 +16,7 @@
 #include "runtime/durable/stored_history.hpp"
 #include "runtime/entity/entity_table.hpp"
 #include "runtime/entity/tracer.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -28,6 +29,9 @@ inline bool is_passing(Errc code) {
          code == Errc::recovery_failed || code == Errc::store_corrupt;
 }
 
+inline constexpr const char* kNotAcknowledged =
+    "not acknowledged within operation_retention; it may or may not have been applied";
+
 // The unacknowledged messages of one entity to another.
 struct OutboxLane {
   Record& sender;
@@ -36,6 +40,11 @@ struct OutboxLane {
   std::uint32_t failures = 0;  // consecutive, of the first message
   std::uint32_t timeouts = 0;  // among them
   bool queued = false;
+  // The rest is for stored tells; see QueueGate.
+  bool unreadable = false;
+  std::size_t payload_bytes = 0;
+  std::uint64_t last_sendable = 0;  // its release is committed
+  std::uint64_t last_in_doubt = 0;  // no later one can have been applied
 };
 
 // The messages that an entity has yet to send, now or later.
@@ -130,6 +139,7 @@ struct DurableShard {
 
   DurableShard(EntityShard& of, std::uint64_t secret) : entities(of), records(0, Hash{secret}) {}
   [[nodiscard]] const std::string& type() const { return entities.kind.info->name; }
+  [[nodiscard]] bool has_queues() const { return type() == wire::kEnqueue; }
   [[nodiscard]] store::Fence fence() const {
     return {type(), number, epoch, owner, timeline.number};
   }
@@ -178,6 +188,7 @@ class DurableTable {
     return *entities.durable;
   }
   [[nodiscard]] std::deque<DurableShard>& shards() { return shards_; }
+  [[nodiscard]] const std::deque<DurableShard>& shards() const { return shards_; }
 
   // A new one is not loaded.
   static Record& record(DurableShard& shard, std::string_view id) {
@@ -193,6 +204,8 @@ class DurableTable {
   // Both put the shard into the next commit. `bytes`: what the caller adds to the write.
   Batch& batch(DurableShard& shard);
   store::EntityWrite& write(Record& record, std::size_t bytes);
+  // Removes an outbox message. `recent`: the open write may have a copy of it.
+  void unwrite(Record& sender, std::uint64_t sequence, bool recent);
   // The shard's open batch has a state or an event of this size.
   void note_value(DurableShard& shard, std::size_t bytes) {
     if (bytes >= large_bytes_ &&
@@ -228,6 +241,8 @@ class DurableTable {
   // The limits apply to each database. This is the most that any has.
   [[nodiscard]] Usage uncommitted() const;
   [[nodiscard]] const Usage& outbox() const { return outbox_; }
+  // Stored tells count apart, so that they cannot keep entities from telling.
+  [[nodiscard]] const Usage& enqueued() const { return enqueued_; }
   [[nodiscard]] bool full(std::uint32_t database) const {
     const Usage& held = commits_[database].uncommitted;
     return held.items >= context_.config.buffered_messages ||
@@ -247,7 +262,7 @@ class DurableTable {
   Outputs& outputs_;
   Tracer& tracer_;
   const std::size_t large_bytes_;
-  Usage outbox_, hashes_;
+  Usage outbox_, enqueued_, hashes_;
   std::deque<NextCommit> commits_{1};  // by database
   std::deque<DurableShard> shards_;
   std::vector<std::weak_ptr<Record>> idle_;

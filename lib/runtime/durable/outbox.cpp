@@ -30,6 +30,7 @@ void Outbox::add(Record& sender, store::OutboxMessage message) {
   const std::string operation =
       "$" + std::to_string(context_.self().value) + "." + std::to_string(++operations_);
   message.headers = wire::with_operation(message.headers, operation);
+  if (sender.shard.has_queues()) gate_.mark(sender, message);
   table_.write(sender, bytes_of(message)).outbox.push_back(message);
   insert(sender, std::move(message));
 }
@@ -43,6 +44,7 @@ const Outbox::Lane& Outbox::insert(Record& sender, store::OutboxMessage message)
     mail.ticks[std::string(*reminder)] = message.sequence;
   }
   mail.usage.add(1, bytes_of(message));
+  lane->payload_bytes += message.payload.size();
   const std::uint64_t sequence = message.sequence;
   lane->messages.emplace_hint(lane->messages.end(), sequence, std::move(message));
   return lane;
@@ -52,14 +54,20 @@ void Outbox::restore(Record& sender, std::vector<store::OutboxMessage> messages)
   if (messages.empty()) return;
   Mail& mail = table_.mail(sender);
   mail.last_sequence = mail.committed_sequence = mail.restored_sequence = messages.back().sequence;
-  for (store::OutboxMessage& message : messages) queue(insert(sender, std::move(message)));
+  for (store::OutboxMessage& message : messages) {
+    const Lane& lane = insert(sender, std::move(message));
+    if (sender.shard.has_queues()) QueueGate::on_restored(*lane);
+    queue(lane);
+  }
 }
 
 void Outbox::on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages) {
   for (const store::OutboxMessage& message : messages) {
     sender.mail->committed_sequence = std::max(sender.mail->committed_sequence, message.sequence);
     const auto lane = sender.mail->lanes.find({message.type, message.id});
-    if (lane != sender.mail->lanes.end()) queue(lane->second);
+    if (lane == sender.mail->lanes.end()) continue;
+    if (sender.shard.has_queues()) QueueGate::on_committed(*lane->second, message);
+    queue(lane->second);
   }
 }
 
@@ -93,7 +101,7 @@ Duration Outbox::wait_for(const store::OutboxMessage& message) const {
 }
 
 std::optional<milliseconds> Outbox::oldest() const {
-  if (table_.outbox().items == 0) return std::nullopt;
+  if (table_.outbox().items + table_.enqueued().items == 0) return std::nullopt;
   const std::int64_t now = link_.store_time(context_.app_now());
   std::int64_t first = now;
   for (const DurableShard& shard : table_.shards()) {
@@ -110,6 +118,9 @@ std::optional<milliseconds> Outbox::oldest() const {
 void Outbox::send() {
   while (!postponed_.empty() && next_due() <= context_.app_now()) {
     if (const Lane lane = postponed_.extract(postponed_.begin()).mapped().lock()) queue(lane);
+  }
+  if (gate_.has_waiting()) {
+    for (const Lane& lane : gate_.take_woken()) queue(lane);
   }
   constexpr std::size_t kPerPass = 8192;
   for (std::size_t left = kPerPass; left > 0 && windows_.has_next(); --left) {
@@ -139,6 +150,15 @@ Time Outbox::next_deadline() const {
   return backing_off_.empty() ? kNever : backing_off_.begin()->first;
 }
 
+bool Outbox::open_queue(const Lane& lane, std::int64_t oldest_ms) {
+  while (!lane->messages.empty()) {
+    const Status first = gate_.check_first(*lane, oldest_ms);
+    if (first) return gate_.open(lane, oldest_ms);
+    give_up(lane, lane->messages.begin()->first, first.code(), first.text());
+  }
+  return false;
+}
+
 // Only a durable receiver can check that the message before was applied, so only that gets several.
 void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
   constexpr std::uint32_t kRoundMax = 256;
@@ -151,14 +171,16 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
   const std::int64_t oldest = link_.store_time(context_.app_now() - retention * 9 / 10);
   const milliseconds timeout =
       std::min(kDefaultAskTimeout * (1 << std::min(lane->timeouts, kDoublingsMax)), retention / 10);
+  const bool enqueued = lane->sender.shard.has_queues();
+  if (enqueued && !open_queue(lane, oldest)) return;
   std::string previous;
   ++lane->in_flight;  // a reply may come during the call
   for (auto at = lane->messages.begin(); at != lane->messages.end();) {
-    if (at->first > lane->sender.mail->committed_sequence) break;
+    if (at->first > (enqueued ? lane->last_sendable : lane->sender.mail->committed_sequence)) break;
     const store::OutboxMessage message = (at++)->second;
-    if (message.created_ms < oldest) {
+    if (!enqueued && message.created_ms < oldest) {
       give_up(lane, message.sequence, Errc::timeout,
-              "not acknowledged within operation_retention; it may or may not have been applied");
+              kNotAcknowledged);
       continue;
     }
     const wire::Headers stored = wire::parse_headers(message.headers);
@@ -173,7 +195,7 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
     const bool fresh = !stored.reminder && message.sequence > lane->sender.mail->restored_sequence;
     if (fresh && catalog_.is_undeclared(message.type, message.method))
       headers = wire::with_text_header(headers, "$undeclared", {});
-    if (!stored.reminder)
+    if (!stored.reminder && !enqueued)
       headers = wire::with_from(headers, lane->sender.shard.type(), lane->sender.id,
                                 wire::kHeadersBytesMax);
     previous = stored.operation.value_or("");
@@ -197,6 +219,8 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   --lane->in_flight;
   if (!lane->sender.shard.serves()) return;
   if (!lane->messages.contains(sequence)) return queue(lane);
+  if (!reply.ok() && error_info(reply.error).may_have_happened)
+    lane->last_in_doubt = std::max(lane->last_in_doubt, sequence);
   const Errc code = reply.error;
   if (reply.ok() || code == Errc::no_reply || code == Errc::reply_evicted) {
     remove(lane, sequence);
@@ -238,7 +262,7 @@ void Outbox::on_death(const Lane& lane, std::uint64_t sequence) {
 void Outbox::postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries tries, Duration delay) {
   store::OutboxMessage& message = lane.messages.at(sequence);
   UsageShare& usage = lane.sender.mail->usage;
-  unwrite(lane.sender, message);
+  unwrite(lane, message);
   usage.remove(0, bytes_of(message));
   tries.due_ms = link_.due_time(context_.app_now() + delay);
   message.headers = wire::with_tries(message.headers, tries);
@@ -247,13 +271,12 @@ void Outbox::postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries trie
   lane.failures = 0;
 }
 
-// A commit removes before it adds, so a copy that the open write adds has to go too.
-void Outbox::unwrite(Record& sender, const store::OutboxMessage& message) {
-  const std::uint64_t sequence = message.sequence;
-  store::EntityWrite& write = table_.write(sender, sizeof sequence);
-  const bool recent = sequence > sender.mail->committed_sequence || tries_of(message).due_ms != 0;
-  const auto is_copy = [sequence](const auto& one) { return one.sequence == sequence; };
-  if (!recent || std::erase_if(write.outbox, is_copy) == 0) write.remove_outbox.push_back(sequence);
+void Outbox::unwrite(OutboxLane& lane, const store::OutboxMessage& message) {
+  Record& sender = lane.sender;
+  const std::uint64_t settled =
+      sender.shard.has_queues() ? lane.last_sendable : sender.mail->committed_sequence;
+  table_.unwrite(sender, message.sequence,
+                 message.sequence > settled || tries_of(message).due_ms != 0);
 }
 
 void Outbox::log(std::string_view event, const OutboxLane& lane, std::uint64_t sequence,
@@ -289,8 +312,9 @@ void Outbox::give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::s
 void Outbox::remove(const Lane& lane, std::uint64_t sequence) {
   Mail& mail = *lane->sender.mail;
   const store::OutboxMessage message = std::move(lane->messages.extract(sequence).mapped());
-  unwrite(lane->sender, message);
+  unwrite(*lane, message);
   mail.usage.remove(1, bytes_of(message));
+  lane->payload_bytes -= message.payload.size();
   if (const auto reminder = wire::parse_headers(message.headers).reminder)
     mail.ticks.erase(std::string(*reminder));
   lane->failures = lane->timeouts = 0;

@@ -8,6 +8,7 @@
 
 #include "runtime/durable/receiver_windows.hpp"
 #include "runtime/durable/store_link.hpp"
+#include "runtime/durable/queue_gate.hpp"
 
 namespace shardbus::runtime {
 
@@ -31,6 +32,7 @@ class Outbox {
   // Whether a turn may add messages. Half of each limit is kept for turns that handle an outbox
   // message, so that entities which tell each other can always drain.
   [[nodiscard]] bool has_room(const Record& sender, bool drains) const;
+  [[nodiscard]] const QueueGate& gate() const { return gate_; }
   void add(Record& sender, store::OutboxMessage message);
   void restore(Record& sender, std::vector<store::OutboxMessage> messages);
   void on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages);
@@ -53,13 +55,14 @@ class Outbox {
   const Lane& insert(Record& sender, store::OutboxMessage message);
   void queue(const Lane& lane);
   void offer(const Lane& lane);
+  bool open_queue(const Lane& lane, std::int64_t oldest_ms);
   void send_round(const Lane& lane, ReceiverWindows::Receiver& receiver);
   void on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply);
   void on_death(const Lane& lane, std::uint64_t sequence);
   void postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries tries, Duration delay);
   // Until the message is due, but at most kLongestSleep.
   [[nodiscard]] Duration wait_for(const store::OutboxMessage& message) const;
-  void unwrite(Record& sender, const store::OutboxMessage& message);
+  void unwrite(OutboxLane& lane, const store::OutboxMessage& message);
   void log(std::string_view event, const OutboxLane& lane, std::uint64_t sequence,
            const Status& error);
   void give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::string_view text);
@@ -71,6 +74,7 @@ class Outbox {
   DurableTable& table_;
   Ask ask_;
   EndReminder end_reminder_;
+  QueueGate gate_{context_, catalog_, link_, table_};
   std::deque<std::weak_ptr<OutboxLane>> ready_;
   std::multimap<Time, std::weak_ptr<OutboxLane>> backing_off_;
   // Lanes that wait for a test's clock, by due time and operation id. They do not count as queued.

@@ -31,6 +31,16 @@ bool starts_read(const EntityKind& kind, const Effect& change) {
   });
 }
 
+// A queue has no state, so its refusal needs no rollback.
+std::optional<OwnedReply> refuse_if_full(const QueueGate& gate, Record& queue, TurnResult& result) {
+  std::string why = gate.refusal(queue, result.changes.tells.front());
+  if (why.empty()) return std::nullopt;
+  result.outcome = TurnOutcome::refused;
+  result.intact = true;
+  queue.shard.entities.kind.totals.refusals.add(Errc::mailbox_full);
+  return OwnedReply{Errc::mailbox_full, std::move(why)};
+}
+
 // Turns the reported view into JSON.
 std::optional<OwnedReply> convert_view(Changes& changes) {
   if (!changes.view || changes.erase) return std::nullopt;
@@ -130,7 +140,9 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
                       "an entity may have 10000 reminders with 64 MiB; cancel some first"};
   }
   const bool drains = turn.kind != Turn::Kind::invoke || turn.letters.front()->traits.outbox;
-  if (!changes.tells.empty() && !parts_.outbox.has_room(record, drains)) {
+  if (!changes.tells.empty()) {
+    if (record.shard.has_queues()) return refuse_if_full(parts_.outbox.gate(), record, result);
+    if (!parts_.outbox.has_room(record, drains))
     return OwnedReply{Errc::overloaded, "the outbox is full; wait for its receivers to catch up"};
   }
   return convert_view(result.changes);

@@ -57,6 +57,7 @@ struct FrontSession {
   bool calls = false;
   bool patches = false;
   bool views = false;
+  bool enqueue = false;
   bool maps = false;
   bool clock = false;
   bool workers = false;

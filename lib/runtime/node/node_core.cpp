@@ -224,6 +224,7 @@ NodeTraits NodeCore::traits() const {
   traits.features = features_of(options_.partitioners, options_.allocation_strategies);
   if (options_.autopilot.mode != AutopilotMode::off)
     traits.features.emplace_back(kAutopilotFeature);
+  traits.features.push_back(enqueue_feature(store_.get(), options_.proxy, info_.name));
   return traits;
 }
 

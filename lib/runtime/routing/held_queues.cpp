@@ -8,6 +8,7 @@
 #include "base/raised.hpp"
 #include "runtime/entity/entity_table.hpp"
 #include "shardbus/store.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -15,6 +16,7 @@ Errc HeldQueues::hold(HeldMessages& queue, const wire::Message& message, std::ui
                       Time deadline, Errc ends_in) {
   const DataConfig& config = context_.config;
   Duration wait = config.held_wait;
+  if (message.type == wire::kEnqueue) ends_in = Errc::expired;  // it is hosted on demand
   if (ends_in == Errc::no_such_type) {
     wait = config.unknown_type_wait;
     // So that whoever asks hears why before its own deadline, which says nothing.
@@ -108,7 +110,7 @@ void HeldQueues::adopt(Type& type, HeldMessages queue) {
     Shard& shard = type.shards[id->value];
     shards_.note_client(shard, held.client);
     held.until = std::min(held.deadline, context_.now + context_.config.held_wait);
-    held.ends_in = shards_.ends_in(type, shard);
+    if (type.name != wire::kEnqueue) held.ends_in = shards_.ends_in(type, shard);
     shard.held.push_back(std::move(held));
   }
   end(refused);

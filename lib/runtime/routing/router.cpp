@@ -8,6 +8,7 @@
 #include "runtime/routing/audit_trail.hpp"
 #include "wire/headers.hpp"
 #include "wire/watch_codec.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -115,7 +116,10 @@ bool Router::open(const Shard& shard) const {
 
 void Router::on_node_message(NodeKey from, const wire::Message& message) {
   const wire::Correlation& port = message.correlation;
-  if (message.type.starts_with('$')) return on_admin(message, port.node, port.slot);
+  if (message.type.starts_with('$')) [[unlikely]] {
+    if (message.type != wire::kEnqueue) return on_admin(message, port.node, port.slot);
+    if (message.method == wire::kHostQueuesMethod) return queues_.host();
+  }
   if (context_.memory_full && port.is_port() && !passes_memory_limit(message)) {
     context_.count(Count::memory_refusals);
     return asks_.refuse(port.node, port.slot, Errc::overloaded, kMemoryFull);
@@ -356,8 +360,15 @@ void Router::on_moved(const wire::Moved& moved) {
   act(*type, moved.shard.shard, type->shards[moved.shard.shard.value].route.on_entry(moved.entry));
 }
 
+Errc Router::submit_to_queue(wire::Message& message, std::uint64_t slot, Time deadline) {
+  Type* const type = shards_.find_type(message.type);
+  if (type == nullptr) return held_.wait_for_type(message, slot, deadline, 0);
+  return route(*type, type->shards[type->info->shard_of(message.id).value], message, slot, deadline);
+}
+
 Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
   if (message.type == kDelayType) return Errc::ok;
+  if (message.type == wire::kEnqueue) return queues_.take(message, slot);
   if (message.type == wire::kWatch) {
     asks_.slots().at(slot).origin.watches = true;
     watches_(slot, message);

@@ -42,6 +42,13 @@ class Router final : public LocalSender {
   void set_watches(Watches watches) { watches_ = std::move(watches); }
   // Likewise for the `test_` methods of `$node`.
   void set_test_controls(Watches controls) { test_controls_ = std::move(controls); }
+  struct Queues {
+    std::function<Errc(const wire::Message&, std::uint64_t)> take;  // an ask to `$enqueue`
+    std::function<void()> host;                                     // another node needs them
+  };
+  void set_queues(Queues queues) { queues_ = std::move(queues); }
+  // Routes a checked message of the type `$enqueue` like one of any other type.
+  Errc submit_to_queue(wire::Message& message, std::uint64_t slot, Time deadline);
 
   // These get this node's correlation and generation. `client`: the smart client whose message is
   // proxied, or 0; its next fence for the shard takes the same route.
@@ -106,6 +113,7 @@ class Router final : public LocalSender {
   AskTrails trails_;
   ForeignRoutes foreign_;
   Watches watches_, test_controls_;
+  Queues queues_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
   Time next_sweep_{};

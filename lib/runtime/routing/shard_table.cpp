@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/model/table.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -31,7 +32,8 @@ bool ShardTable::grow(Type& type, ShardId id) {
   while (type.slots() <= id.value) {
     Shard& shard = type.shards.emplace_back(context_.self(), context_.config.buffered_messages);
     shard.region.on_term(highest_term_);
-    shard.proxies = type.slots() > type.shard_count;
+    // No client may send to a queue directly, because its message has to be checked first.
+    shard.proxies = type.slots() > type.shard_count || type.name == wire::kEnqueue;
   }
   return true;
 }

@@ -76,6 +76,14 @@ void Caller::start_ask(const Json& command) {
       });
 }
 
+void Caller::start_enqueue(const Json& command) {
+  const Dynamic payload = payload_of(command);
+  entity(command).enqueue(command.at("method").get<std::string>(), payload.value(), timeout_of(command),
+      [command](const shardbus::Result<void>& stored) {
+        write_result(command, stored ? Json{{"value", "c0"}} : result_of(stored.error()));
+      });
+}
+
 Json Caller::tell(const Json& command) {
   const shardbus::EntityRef target = entity(command);
   const Dynamic payload = payload_of(command);

@@ -15,6 +15,7 @@ class Caller {
   Json close(const Json& command);
   // Returns at once, and writes the result when the reply arrives.
   void start_ask(const Json& command);
+  void start_enqueue(const Json& command);
   Json tell(const Json& command);
   Json flush(const Json& command);
   Json load(const Json& command);

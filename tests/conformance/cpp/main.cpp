@@ -22,7 +22,7 @@ class Runner {
   // A client keeps the order of one thread's messages only, so all asks and tells start on the
   // calling thread. Other commands get their own.
   void start(Json command) {
-    if (command.at("do") == "ask" || command.at("do") == "tell") return perform(command);
+    if (command.at("do") == "ask" || command.at("do") == "enqueue" || command.at("do") == "tell") return perform(command);
     std::thread([this, own = std::move(command)] { perform(own); }).detach();
   }
 
@@ -30,6 +30,7 @@ class Runner {
   void perform(const Json& command) {
     try {
       if (command.at("do") == "ask") return caller_.start_ask(command);
+      if (command.at("do") == "enqueue") return caller_.start_enqueue(command);
       write_result(command, wait_for(command));
     } catch (const shardbus::ResultError& error) {
       write_result(command, result_of(error.status()));
