@@ -49,6 +49,9 @@ class Router final : public LocalSender {
   void set_queues(Queues queues) { queues_ = std::move(queues); }
   // Routes a checked message of the type `$enqueue` like one of any other type.
   Errc submit_to_queue(wire::Message& message, std::uint64_t slot, Time deadline);
+  // Sees the answers to all fences but the router's own.
+  using Barrier = std::function<void(const wire::FenceOk&)>;
+  void set_barrier(Barrier barrier) { barrier_ = std::move(barrier); }
 
   // These get this node's correlation and generation. `client`: the smart client whose message is
   // proxied, or 0; its next fence for the shard takes the same route.
@@ -114,6 +117,7 @@ class Router final : public LocalSender {
   ForeignRoutes foreign_;
   Watches watches_, test_controls_;
   Queues queues_;
+  Barrier barrier_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
   Time next_sweep_{};

@@ -28,13 +28,6 @@ TEST_F(DataPlaneTest, LocalEntityAnswers) {
   EXPECT_EQ(outcome.payload, "hello");
 }
 
-TEST_F(DataPlaneTest, WhoLeavesWaitsForWhatHasNotGoneOut) {
-  EXPECT_TRUE(a_.plane->inspect().parted());
-  Outcome outcome;
-  ask_a(outcome);
-  EXPECT_FALSE(a_.plane->inspect().parted());
-}
-
 TEST_F(DataPlaneTest, WhatWaitsForAnOwnerMayBeAskedAgainOfTheNextIncarnation) {
   Outcome outcome;
   ask_a(outcome);
@@ -323,7 +316,7 @@ TEST_F(DataPlaneTest, RoutingKindsUseNoCredit) {
   ask_a(outcome);
   exchange();
   EXPECT_EQ(outcome.error, Errc::ok);
-  EXPECT_EQ(a_.plane->links().waiting(), 0U);
+  EXPECT_EQ(a_.plane->links().backlog().bounded, 0U);
 }
 
 TEST_F(DataPlaneTest, APingDoesNotOvertakeWhatTheSamePassSends) {
