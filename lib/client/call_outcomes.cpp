@@ -1,6 +1,7 @@
 #include "client/call_outcomes.hpp"
 
 #include "core/delivery/refusals.hpp"
+#include "wire/error_codec.hpp"
 
 namespace shardbus::client {
 
@@ -13,7 +14,8 @@ void CallOutcomes::wait_for_node(std::uint64_t slot) {
   if (const Asks::Ask* ask = asks_.find(slot)) asks_.wait_until(slot, ask->deadline + kGrace);
 }
 
-void CallOutcomes::on_reply(const wire::Reply& reply) {
+void CallOutcomes::on_reply(const wire::Envelope& envelope) {
+  const wire::Reply& reply = envelope.reply;
   const std::uint64_t slot = slot_of(reply.correlation.opaque);
   Asks::Ask* const ask = asks_.find(slot);
   if (ask == nullptr) {
@@ -24,7 +26,8 @@ void CallOutcomes::on_reply(const wire::Reply& reply) {
   }
   ReplyCallback callback = std::move(ask->origin.callback);
   asks_.drop(slot);
-  callbacks_.run(std::move(callback), {static_cast<Errc>(reply.code), reply.text, reply.payload});
+  if (reply.code == 0) return callbacks_.run(std::move(callback), {Errc::ok, {}, reply.payload});
+  callbacks_.run(std::move(callback), ReplyView::of(wire::decode_error(envelope)));
 }
 
 // The one way out for what cannot be sent: an ask hears it, a tell is counted and logged.

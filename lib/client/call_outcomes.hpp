@@ -50,7 +50,7 @@ class CallOutcomes {
   void sent_to(std::uint64_t slot, NodeKey node);
   void wait_for_node(std::uint64_t slot);
 
-  void on_reply(const wire::Reply& reply);
+  void on_reply(const wire::Envelope& envelope);
   // Slot 0 is a tell.
   void refuse(std::uint64_t slot, Errc code, std::string_view type);
   void fail_target(NodeKey node, Errc code, std::string_view text);

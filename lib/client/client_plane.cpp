@@ -125,7 +125,7 @@ void ClientPlane::on_envelope(NodeKey node, const wire::Envelope& envelope) {
   switch (envelope.kind) {
     case wire::Kind::reply:
     case wire::Kind::error:
-      return outcomes_.on_reply(envelope.reply);
+      return outcomes_.on_reply(envelope);
     case wire::Kind::table: {
       wire::ClientTable table;
       if (settings_.smart && wire::decode(envelope, table) == Errc::ok)

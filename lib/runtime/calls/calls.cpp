@@ -3,7 +3,7 @@
 #include "base/block_cache.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/calls/fingerprint.hpp"
-#include "wire/workforce_codec.hpp"
+#include "wire/error_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -95,7 +95,10 @@ void Calls::repeat(const Request& request, std::string_view operation, CallHisto
   }
   context_.count(Count::operations_repeated);
   if (!caller.valid()) return;
-  if (first.open != nullptr) {
+  if (first.open != nullptr && first.open->untracked) {
+    // Its outbox has stopped waiting for an answer, and delivery is all that can be known.
+    first.reply = {Errc::no_reply};
+  } else if (first.open != nullptr) {
     std::vector<Caller>& waiting = first.open->repeats;
     std::erase_if(waiting, [this](const Caller& one) { return one.deadline <= context_.now; });
     if (waiting.size() < kRepeatsMax) return waiting.push_back(request.caller);
@@ -157,11 +160,10 @@ void Calls::set_reply(Call& call, OwnedReply reply) {
   call.reply = std::move(reply);
 }
 
-void Calls::acknowledge(Call& call) {
-  // A refusal from another thread or a worker may still be on its way.
-  constexpr Duration kGrace = milliseconds(50);
-  call.stage = Call::Stage::acknowledging;
-  asks_.slots().wait_until(call.slot, context_.now + kGrace);
+void Calls::acknowledge(const CallPtr& call) {
+  if (call->slot == 0) return;
+  close_slot(*call);
+  finish(call, {Errc::no_reply, {}, {}});
 }
 
 void Calls::release(const CallPtr& call) {
@@ -174,7 +176,8 @@ void Calls::finish(const CallPtr& call, const ReplyView& reply) {
   if (history == nullptr || history->finish(call, reply)) answer(*call, reply);
 }
 
-void Calls::fail(Call& call, Errc code, std::string_view text) {
+void Calls::fail(Call& call, const ReplyView& error) {
+  const auto& [code, text, fields] = error;
   close_slot(call);
   forget_operation(call);
   if (const auto tell = std::move(call.tell); tell != nullptr && code != Errc::store_corrupt) {
@@ -182,7 +185,7 @@ void Calls::fail(Call& call, Errc code, std::string_view text) {
   } else if (call.is_tell) {
     asks_.refuse(kNoNode, 0, code, text);
   }
-  answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, {}});
+  answer(call, {call.ran_before ? Errc::unknown_outcome : code, text, fields});
 }
 
 std::optional<OwnedReply> Calls::redelivery(const Call& call, const ReplyView& reply) {
@@ -191,15 +194,15 @@ std::optional<OwnedReply> Calls::redelivery(const Call& call, const ReplyView& r
   const bool failed =
       reply.error == Errc::handler_failed || (unknown && call.stage != Call::Stage::acknowledging);
   if (!call.attempt || !call.attempt->backoff || !failed) return std::nullopt;
-  OwnedReply again{Errc::overloaded, wire::redelivery_text(*call.attempt->backoff, reply.text)};
-  attempts_.record(call, again);
-  return again;
+  const Status again = wire::redelivery_error(*call.attempt->backoff, reply.text);
+  attempts_.record(call, ReplyView::of(again));
+  return OwnedReply::with_fields(ReplyView::of(again));
 }
 
 void Calls::suspect(Call& call) {
-  if (call.attempt)
-    attempts_.record(call, {Errc::unknown_outcome, std::string(wire::kDiedWhileRunning)});
-  fail(call, Errc::unknown_outcome, wire::kDiedWhileRunning);
+  const Status died = wire::worker_died_error();
+  if (call.attempt) attempts_.record(call, ReplyView::of(died));
+  fail(call, ReplyView::of(died));
 }
 
 void Calls::withdraw(Call& call) {

@@ -5,6 +5,7 @@
 #include "shardbus/version.hpp"
 #include "wire/client_map.hpp"
 #include "wire/diagnosis.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -189,7 +190,7 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       session = nullptr;
       return;
     case wire::Kind::pong:
-      return;
+      return remote_.on_pong(session->number);
     default:
       // Known kinds that only nodes may send; a client has no right to them.
       return sessions_.send_error(*session, envelope.correlation, Errc::not_authorised,
@@ -278,7 +279,8 @@ void FrontDoor::close(FrontSession& session, bool kick, std::string_view cause) 
     const bool alive = sender != 0 && sessions_.has_sender(sender) && cause.empty();
     remote_.on_worker_gone(number, std::move(unsent),
                            alive ? "the connection to the worker that had the message broke"
-                                 : std::string(kWorkerGone).append(cause));
+                                 : std::string(kWorkerGone).append(cause),
+                           alive ? HostFate::alive : HostFate::died);
   }
   if (!sessions_.has_sender(sender)) shards_.forget_sender(sender);
 }
@@ -353,6 +355,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   session->patches = hello.patches;
   session->views = hello.views;
   session->maps = hello.maps;
+  session->enqueue = hello.enqueue && hello.lifecycle;
   session->transfer = hello.transfer;
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
@@ -408,6 +411,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.patches = session.patches;
   answer.views = session.views;
   answer.maps = session.maps;
+  answer.enqueue = session.enqueue;
   answer.clock = session.clock;
   answer.workers = session.workers;
   answer.slots = session.slots;
@@ -447,6 +451,7 @@ void FrontDoor::send_table(FrontSession& session) {
     std::erase_if(table.table.types,
                   [&](const TypeTable& type) { return type.name == custom.type; });
   }
+  std::erase_if(table.table.types, [](const TypeTable& one) { return one.name == wire::kEnqueue; });
   // Without the map, the owner of an original shard forwards for those split off it.
   for (TypeTable& type : table.table.types) {
     type.unsettled.clear();

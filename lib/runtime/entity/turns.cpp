@@ -1,7 +1,7 @@
 #include "runtime/entity/turns.hpp"
 
 #include "base/raised.hpp"
-#include "wire/workforce_codec.hpp"
+#include "wire/error_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -148,7 +148,7 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
       if (!shard.untracked) parts_.tracer.end(*letter, turn.began, failed ? failure : "");
-      if (letter->traits.outbox && letter->call) parts_.calls.acknowledge(*letter->call);
+      if (letter->traits.outbox && letter->call) end_outbox_call(shard, letter->call);
       parts_.table.recycle(std::move(letter));
     }
     return;
@@ -166,6 +166,16 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     deactivated(work, turn, result);
   }
   if (!turn.letters.empty()) answer_control(shard, turn.letters.pop(), true);
+}
+
+// An answer from a thread of this process arrives before the end of its turn. For a worker's
+// answer, see AnswerFences.
+void Turns::end_outbox_call(const EntityShard& shard, const CallPtr& call) {
+  if (call->slot == 0) return;
+  call->stage = Call::Stage::acknowledging;
+  call->untracked = shard.untracked;
+  if (shard.local())
+    parts_.outputs.after_replies([&calls = parts_.calls, call](bool) { calls.acknowledge(call); });
 }
 
 void Turns::measure(Work& work, Turn& turn) {
@@ -303,16 +313,17 @@ void Turns::refuse_copies(Work& work, const Letter& suspect) {
   Letters copies = work.mailbox.take_if([&](const Letter& one) {
     return one.traits.outbox && wire::parse_headers(one.message().headers).operation == operation;
   });
-  while (!copies.empty()) refuse(copies.pop(), Errc::unknown_outcome, wire::kDiedWhileRunning);
+  while (!copies.empty()) refuse(copies.pop(), ReplyView::of(wire::worker_died_error()));
 }
 
-void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why) {
+void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why,
+                    HostFate host) {
   work.wakes.clear();
   while (!work.turns.empty()) {
     const std::shared_ptr<Turn> turn = work.turns.front();
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell);
-    const bool died = why.starts_with(kWorkerGone);
+    const bool died = host == HostFate::died;
     const Letter* const cause = turn->kind == Turn::Kind::activate ? work.mailbox.front() : nullptr;
     if (died && cause != nullptr && cause->traits.outbox) refuse_copies(work, *cause);
     end_sharers(*turn);
