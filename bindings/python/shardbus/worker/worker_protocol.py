@@ -78,7 +78,7 @@ class WorkerProtocol(Handler):
         self._backlog = backlog
         self.credit = Credit(self.session, backlog)
         self.epoch = 0  # changes with the session; output of an older epoch is discarded
-        self._answers_from = 0  # except replies from this epoch on: no session was lost since
+        self._answers_from = 1  # except replies from this epoch on: no session was lost since
         self.ask_capacity = 0  # at the last node; it holds while the worker moves to the next
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
         self._left: threading.Event | None = None  # exists once the worker is leaving
@@ -106,7 +106,7 @@ class WorkerProtocol(Handler):
         self.ask_capacity = 15 * welcome.credit[0] if welcome.calls else welcome.credit[0] // 2
 
     def session_lost(self) -> None:
-        self._answers_from, self.ask_capacity = self.session.outbox.epoch, 0
+        self._answers_from, self.ask_capacity = self.session.outbox.epoch + 1, 0
         self._drop_entities()
 
     def session_drained(self, closing: ClosingSession) -> None:
@@ -173,7 +173,7 @@ class WorkerProtocol(Handler):
     def post_answer(self, envelope: bytes, epoch: int | None) -> None:
         """Sends a reply or error, unless the session `epoch` or a later one was lost."""
         def send() -> None:
-            if epoch is not None and epoch >= self._answers_from:
+            if epoch is not None and self._answers_from <= epoch <= self.epoch:
                 self.session.answer(envelope, clock.now())
             else:
                 self.answers_dropped(1)
