@@ -7,7 +7,7 @@ shardbus_python_test(bindings python_brokers SCRIPT python/broker_test.py
                      python/split_key_test.py python/split_partitioner_test.py NEEDS custom_node
                      COST 50)
 shardbus_python_test(bindings python_calls SCRIPT python/calls_test.py python/stops_test.py
-                     python/live_reads_test.py COST 25)
+                     python/live_reads_test.py python/restart_test.py COST 25)
 shardbus_python_test(bindings python_dev SCRIPT python/dev_test.py COST 15)
 # It installs OpenTelemetry.
 shardbus_python_test(bindings python_tracing SCRIPT python/tracing_test.py

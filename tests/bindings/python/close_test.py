@@ -9,6 +9,7 @@ import pytest
 import shardbus
 from daemons import PATIENCE
 from fake_broker import ASK, CREDIT, GOODBYE, HELLO, NO_SESSION, OFFER, PING, PONG, REPLY, pack
+from keyed import fixture_keys  # noqa: F401
 from shardbus.session import final_flush
 from waiting import wait_until
 from watch_broker import WatchBroker
@@ -74,9 +75,9 @@ class Scene(contextlib.ExitStack):
     def node(self, **options):
         return self.enter_context(Node(**options))
 
-    def connect(self, *nodes, route="any"):
+    def connect(self, *nodes, **options):
         bus = shardbus.connect([getattr(one, "address", one) for one in nodes], timeout=PATIENCE,
-                               route=route)
+                               **options)
         self.callback(bus.close, 0)
         return bus, bus.entity("echo", "e")
 
@@ -209,6 +210,23 @@ def test_a_single_address_is_tried_until_its_node_is_back(scene, route):
     a.wait_seen(HELLO, 3)
     a.reject = None
     assert quick.result() == 1
+    a.say(reply, DONE)
+    assert slow.result(PATIENCE) == "late"
+
+
+def test_the_next_node_may_have_another_key(scene, route, keys):
+    def node_with(key):
+        class Keyed(Node):
+            def before_bind(self, context, router):
+                router.curve_server, router.curve_secretkey = True, key.secret.encode()
+
+        return scene.enter_context(Keyed())
+
+    a, b = node_with(keys.node), node_with(keys.admit_node("other"))
+    _, echo = scene.connect(a, b, route=route, **keys.client())
+    slow, reply = open_ask(a, echo)
+    a.drain(FIN_ACK)
+    assert echo.ask("quick", 1, PATIENCE) == 1 and b.methods == ["quick"]
     a.say(reply, DONE)
     assert slow.result(PATIENCE) == "late"
 

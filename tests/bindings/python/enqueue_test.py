@@ -1,4 +1,4 @@
-"""What `enqueue` sends, and how errors carry their cause, against a scripted node."""
+"""What `enqueue` sends, and how errors carry their cause."""
 
 import asyncio
 
@@ -8,6 +8,7 @@ import shardbus
 from daemons import PATIENCE
 from fake_broker import REPLY, pack
 from shardbus.__main__ import main
+from shardbus.testing import Cluster
 from turn_broker import TurnBroker
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
@@ -110,3 +111,33 @@ def test_an_error_has_the_cause_that_the_node_gave(node, bus, sent, cause):
         with pytest.raises(shardbus.Overloaded) as raised:
             reference.ask("get")
         assert (raised.value.cause, raised.value.retry_after) == (cause, 0.25)
+
+
+def test_a_real_node_applies_each_message_once_and_in_order():
+    @shardbus.host("notes", persistence="state")
+    class Notes:
+        state: list
+
+        def __init__(self, ctx):
+            self.ctx, self.state = ctx, []
+
+        def add(self, note):
+            self.state.append(note)
+
+        def pass_on(self):
+            self.ctx.entity("notes", "n").enqueue("add", "from a handler")
+
+        def get(self):
+            return self.state
+
+    with Cluster([Notes]) as kit:
+        notes = kit.entity(Notes, "n")
+        for future in [notes.enqueue_future("add", n, PATIENCE) for n in range(50)]:
+            future.result()
+        for _ in range(2):
+            notes.enqueue("add", "once", PATIENCE, "operation")
+        kit.crash()
+        kit.settle()
+        notes.ask("pass_on", timeout=PATIENCE)
+        kit.settle()
+        assert notes.call.get() == [*range(50), "once", "from a handler"]

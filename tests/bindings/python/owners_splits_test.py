@@ -31,7 +31,7 @@ def answer(world: World, node: Node) -> None:
 @pytest.fixture(name="world")
 def fixture_world() -> World:
     """Messages of one family have gone to both a and b."""
-    world = World(features=("lifecycle", "maps"))
+    world = World(features=("lifecycle", "maps", "close"))
     assert "maps" in world.a.greetings[0]["features"]
     world.tell("before")
     assert world.a.methods() == ["before"]
@@ -43,6 +43,21 @@ def fixture_world() -> World:
     assert world.b.got[0][2][3] is None  # the generation
     assert (world.a.methods(), world.b.methods()) == (["neighbour"], ["isolated"])
     return world
+
+
+@pytest.mark.parametrize("merges", [False, True])
+def test_a_closing_entry_node_is_awaited_without_a_fence(world: World, merges: bool) -> None:
+    world.b.send(wire.envelope(Kind.DRAIN))
+    if merges:
+        world.a.send(world.make_table())
+        world.run()
+        answer(world, world.a)
+    world.tell("after")
+    world.run(1.0)
+    assert (world.a.methods(), world.b.methods()) == ([], ["FIN"])
+    world.b.send(wire.envelope(Kind.FIN_ACK))
+    world.run()
+    assert world.a.methods() == ["after"]
 
 
 def test_a_merge_waits_for_every_entry_node(world: World) -> None:
