@@ -74,6 +74,7 @@ conformance golang-go       command:go
 conformance openjdk-17-jdk-headless command:javac
 conformance maven           command:mvn
 postgres postgresql         program:initdb
+restarts nginx-light        program:nginx
 chaos   iproute2            program:ip
 chaos   nftables            program:nft
 tidy    clang-format        program:clang-format
@@ -90,6 +91,7 @@ full    openjdk-17-jdk-headless command:javac
 full    maven               command:mvn
 full    zsh                 program:zsh
 full    fish                program:fish
+full    spin                program:spin
 full    valgrind            program:valgrind
 full    pgbouncer           program:pgbouncer
 full    libcpp-httplib-dev  header:httplib.h
@@ -141,6 +143,7 @@ shardbus_is_present() {
   case $2 in
     program:c++) command -v "${CXX:-c++}" ;;
     program:initdb) command -v initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
+    program:nginx) PATH=$PATH:/usr/sbin command -v nginx ;;
     program:*) command -v "${2#*:}" ;;
     header:*) shardbus_has_header "${2#*:}" ;;
     python:*) "$shardbus_python" -c "import ${2#*:}" ;;
