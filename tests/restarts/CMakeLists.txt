@@ -1,0 +1,11 @@
+# Graceful stops that callers must not notice. The long runs mostly wait, so each is its own test.
+
+set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+shardbus_python_test(restarts handshake SCRIPT handshake_test.py)
+shardbus_python_test(restarts short SCRIPT rolling_test.py ARGS -k short)
+foreach(variant IN ITEMS plain delayed)
+  shardbus_python_test(restarts ${variant} SCRIPT rolling_test.py ARGS -k ${variant} FULL COST 900)
+endforeach()
+shardbus_python_test(restarts busy SCRIPT rolling_test.py ARGS -k busy FULL ALONE)
+shardbus_python_test(restarts languages SCRIPT rolling_test.py ARGS -k languages FULL COST 300
+                     NEEDS conformance_runner)
