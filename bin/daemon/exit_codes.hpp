@@ -30,9 +30,8 @@ inline constexpr std::array kExitTable{
     ExitRow{Exit::address, "an address is in use or cannot be bound"},
     ExitRow{Exit::resources, "too few file descriptors or too little memory"},
     ExitRow{Exit::second_signal, "a second SIGTERM or SIGINT stopped it at once"},
-    ExitRow{
-        Exit::leave_timeout,
-        "leave_timeout passed before all shards were handed over, or state or messages were lost"},
+    ExitRow{Exit::leave_timeout,
+            "leave_timeout cut the handoff or open asks short, or state or messages were lost"},
     ExitRow{Exit::store_unavailable, "the store cannot be reached or written; a retry may succeed"},
     ExitRow{Exit::store_refused, "the store refused the login, is in use, damaged or too new"},
 };

@@ -169,7 +169,7 @@ std::vector<Option> time_options() {
       {"handoff_timeout", [](O& o) -> Field { return &o.node.handoff_timeout; },
        "How long a planned move waits without progress.", 100, 600 * kSecond},
       {"leave_timeout", [](O& o) -> Field { return &o.leave_timeout; },
-       "How long SIGTERM or SIGINT may take to hand all shards over.", 100, 3600 * kSecond},
+       "How long SIGTERM or SIGINT may take for the handoff and open asks.", 100, 3600 * kSecond},
       {"ping_interval", [](O& o) -> Field { return &o.node.ping_interval; },
        "Silence of a session before a PING; four of them end it.", 100, 60 * kSecond},
   };

@@ -89,11 +89,10 @@ class SHARDBUS_EXPORT Node {
   [[nodiscard]] std::string listen_address() const;
   [[nodiscard]] std::string name() const;
   // Hands all shards to other nodes, leaves the cluster, and stops. Accepted messages that no other
-  // node can take are handled first. Once it has left or is the last member, calls from outside its
-  // handlers end in `stopped`; its asks to other nodes get two more seconds for their answers.
-  // Errors: timeout (stopped all the same; the text counts the unhandled messages, names the
-  // entities that lost state, and says if shards did not get away), stopped (`stop` cut it short),
-  // would_deadlock.
+  // node can take are handled first, and open asks are awaited. Once it has no shards or is the
+  // last member, new calls from outside its handlers end in `stopped`. Errors: timeout (stopped all
+  // the same; the text counts the work that was cut, names the entities that lost state, and says
+  // if shards did not get away), stopped (`stop` cut it short), would_deadlock.
   Status leave(milliseconds deadline);
   // The same without waiting, so handlers and callbacks may call it too. A new thread calls `done`
   // once, when the node has stopped. `done` may destroy the node; elsewhere, the destructor waits

@@ -246,9 +246,9 @@ def test_a_worker_killed_in_mid_message_is_replaced(cluster, node):
     # This takes the same way as the asks, so they have reached the worker's node before it.
     bus.entity("$node", "first").ask("status")
     worker.close()
-    for ask in asks:
-        with pytest.raises(shardbus.UnknownOutcome):
-            ask.result(30)
+    # Those that were still waiting for the worker's slot did not happen.
+    errors = {type(ask.exception(30)) for ask in asks}
+    assert errors - {shardbus.NoSuchType} == {shardbus.UnknownOutcome}
     worker_process(second)
 
     def answered():

@@ -106,7 +106,7 @@ def test_order_holds_and_nothing_is_lost_while_nodes_join_and_leave(nodes):
         assert nodes[0].stop() == 0  # the coordinator
         load.go_on()
         load.end()
-        assert client.counters["ways_lost"] >= 2
+        assert client.counters["ways_lost"] == load.broken_rounds == 0
 
 
 def test_after_a_kill_every_entity_answers_again_and_no_ask_hangs(nodes):

@@ -4,6 +4,7 @@ import time
 
 import msgpack
 import pytest
+import shardbus
 from daemons import SLOWER
 from raw_peer import ASK, ERROR, GREETED, PING, REPLY, RawPeer, pack
 from sinks import MIB, Sinks
@@ -23,7 +24,10 @@ def wait_until_stalled(cluster):
     def stands_still():
         before = cluster.counted("delivered")
         for _ in range(20):
-            assert cluster.get("big") == [0, 0]  # the same entity serves others
+            try:
+                assert cluster.get("big") == [0, 0]  # the same entity serves others
+            except shardbus.MailboxFull:  # until the owner hears that the client is behind
+                return False
         return before > 5 and cluster.counted("delivered") == before + 20
     wait_until(stands_still, "no more asks start")
 
@@ -38,9 +42,9 @@ def test_a_client_that_never_reads_costs_little(backend, forwarded, handshake): 
         with RawPeer(node.address, RCVHWM=1) as deaf:
             if handshake:
                 deaf.greet()
-            for _ in range(2):
+            for _ in range(2):  # the second burst finds the first one waiting
                 ask_many(deaf, 1000, GREETED if handshake else 0)
-            wait_until_stalled(cluster)
+                wait_until_stalled(cluster)
             grown = [one.daemon.memory("VmHWM") - idle for one, idle in zip(cluster, before)]
         print(f"{backend}: grown by", [size // MIB for size in grown], "MiB")
         assert SLOWER > 1 or max(grown) <= 64 * MIB
@@ -87,11 +91,11 @@ def test_a_leaving_node_waits_for_replies_that_are_in_its_socket(count, size, mo
         assert "left_unheard" not in cluster.owner.daemon.log()
 
 
+@pytest.mark.full
 def test_a_leaving_node_reports_replies_that_nobody_read():
     with (Sinks("inline") as cluster,
           RawPeer(cluster.owner.address, RCVHWM=1, RCVBUF=1 << 16) as deaf):
         fill_socket(cluster, deaf, 6, SIZE)
         cluster.owner.daemon.terminate()
-        assert cluster.owner.daemon.wait() == 0
-        cluster.owner.daemon.wait_for_log("did not read its replies")
+        assert cluster.owner.daemon.wait(120) == 6  # at its deadline
         assert "membership.left_unheard" in cluster.owner.daemon.log()

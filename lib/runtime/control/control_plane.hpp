@@ -13,6 +13,7 @@
 #include "base/model/allocation.hpp"
 #include "base/model/cluster_side.hpp"
 #include "base/model/keys.hpp"
+#include "base/model/queue_support.hpp"
 #include "base/model/standing.hpp"
 #include "base/time.hpp"
 #include "core/coordinator/coordinator.hpp"
@@ -21,7 +22,6 @@
 #include "runtime/control/control_outputs.hpp"
 #include "runtime/control/control_status.hpp"
 #include "shardbus/status.hpp"
-#include "base/model/queue_support.hpp"
 
 namespace shardbus::control {
 
@@ -73,6 +73,8 @@ class ControlPlane {
   [[nodiscard]] std::vector<std::string> only_here() const;
   // While this node leaves, until LeaveDone.
   [[nodiscard]] Standing standing() const;
+  // Whether this node is a member, and has a table if any other has.
+  [[nodiscard]] bool knows_cluster() const;
   [[nodiscard]] bool wants_busy() const;
   // Off, unless this node decides.
   [[nodiscard]] coordinator::AutopilotStatus autopilot() const;

@@ -110,6 +110,12 @@ const std::vector<HostedType>& ControlPlane::known_types() const {
   return parts_->known.types();
 }
 
+bool ControlPlane::knows_cluster() const {
+  const auto has_table = [](const auto& peer) { return peer.second.table != TableVersion{}; };
+  return parts_->roster.in_set() && (table().version != TableVersion{} ||
+                                     std::ranges::none_of(parts_->directory.digests(), has_table));
+}
+
 Standing ControlPlane::standing() const {
   return parts_->departure.standing();
 }

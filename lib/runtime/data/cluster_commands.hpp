@@ -18,6 +18,7 @@ class ClusterCommands {
   void set_agreed_members(std::vector<NodeKey> keys) {
     parts_.context.agreed_members = std::move(keys);
   }
+  void set_joining(bool joining) { parts_.context.joining = joining; }
   void set_standing(Standing standing) { parts_.standing = standing; }
   void set_fingerprints(FingerprintBy by) { parts_.context.fingerprints = by; }
   void set_queue_support(QueueSupport support) { parts_.queues.set_support(support); }

@@ -271,6 +271,12 @@ void FrontDoor::close(FrontSession& session, bool kick, std::string_view cause) 
   const std::uint64_t sender = session.sender;
   const std::uint32_t connection = session.connection;
   const bool worker = session.role == wire::Role::worker;
+  // It answers the ports that it has kept through its next node.
+  if (worker && session.closing.step() == core::CloseStep::done) {
+    const NodeKey key = remote_.workers().find(number)->key();
+    const auto kept = [key](const Asks::Ask& ask) { return ask.target == key; };
+    asks_.aim(asks_.slots().find_all(kept), context_.self());
+  }
   dispatch_.on_closing(session);
   std::vector<std::string> unsent = sessions_.close(session);
   if (kick) context_.wire->kick_front(connection);

@@ -112,11 +112,12 @@ void Driver::leave(Time now, StopStage stage) {
 // --- outputs ---
 
 void Driver::step(Time now) {
-  if (!started()) return;
+  if (!started()) return sync_joining();
   control_->on_tick(now);
   apply_outputs();
   if (config_.downing.policy == DowningPolicy::lease_majority) arbitrate(now);
   sync_cluster();
+  sync_joining();
   sync_members();
   sync_fingerprints();
   sync_queue_support();
@@ -218,6 +219,12 @@ void Driver::disconnect(const control::DisconnectNode& output) {
         return plane.cluster().bury(output.node);
     }
   });
+}
+
+void Driver::sync_joining() {
+  const bool joining = !leaving() && !(started() && control_->knows_cluster());
+  if (std::exchange(synced_.joining, joining) == joining) return;
+  port_.run([joining](DataPlane& plane) { plane.cluster().set_joining(joining); });
 }
 
 void Driver::sync_cluster() {

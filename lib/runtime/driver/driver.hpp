@@ -84,6 +84,7 @@ class Driver {
     Time busy_due{};
     Time strict_until{};
     std::vector<std::string> only_here;
+    bool joining = false;
     bool leave_begun = false;
     Standing standing;
   };
@@ -95,6 +96,7 @@ class Driver {
   void connect(const NodeInfo& node);
   void disconnect(const control::DisconnectNode& output);
   void sync_cluster();
+  void sync_joining();
   void sync_members();
   void sync_fingerprints();
   void sync_queue_support();

@@ -20,6 +20,11 @@ bool is_served(const EntityShard& shard, const wire::Message& ask) {
   return shard.pause == Pause::none && !wire::parse_headers(ask.headers).outbox;
 }
 
+bool waits_for_reader(Work& work, const AskTable& asks) {
+  const Letter* const first = work.mailbox.front();
+  return first != nullptr && asks.is_behind(first->kept.asker(), first->client());
+}
+
 }  // namespace
 
 // Handles plain messages for inline entities, which most are, and leaves the rest to deliver_any.
@@ -77,7 +82,8 @@ bool is_served(const EntityShard& shard, const wire::Message& ask) {
     }
   } else if (cell.work->mailbox.size() >= shard.kind.behaviour.mailbox_messages) {
     const bool pooled = shard.local() && table_.pooled() && shard.pause == Pause::none;
-    if (now && pooled && message.kind == wire::Kind::ask) {
+    // The asks of a client that does not read must not keep the others out.
+    if (now && pooled && message.kind == wire::Kind::ask && !waits_for_reader(*cell.work, asks_)) {
       return refuse(shard, message, Errc::mailbox_full, message.id);
     }
     context_.long_mailbox = true;

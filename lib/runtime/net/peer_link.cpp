@@ -142,7 +142,7 @@ void PeerLink::on_envelope(const wire::Envelope& envelope) {
     case wire::Kind::no_session:
       // The other side restarted, or the connection was replaced behind our back.
       if (greeting()) return;
-      if (said_goodbye_) {
+      if (said_goodbye_ || parted_) {
         parted_ = true;
         return;
       }
@@ -189,6 +189,7 @@ void PeerLink::on_welcome(const wire::Welcome& welcome) {
   }
   OutboundSession::on_welcome(welcome.credit.envelopes, welcome.credit.bytes);
   session_ = welcome.session;
+  ++handshakes_;
   features_ = {welcome.lifecycle, welcome.transfer, welcome.close};
   window_ = granted_ = streams_end_ = welcome.credit.bytes;
   sequence_ = 0;

@@ -72,8 +72,8 @@ class PeerLink : private core::OutboundSession {
 
   using OutboundSession::ready;
   [[nodiscard]] const NodeInfo& node() const { return node_; }
-  // 0 unless it is ready.
-  [[nodiscard]] std::uint64_t session() const { return session_; }
+  // Counts its handshakes; 0 unless it is ready.
+  [[nodiscard]] std::uint64_t session() const { return ready() ? handshakes_ : 0; }
   // Of its last WELCOME.
   [[nodiscard]] const std::optional<Features>& features() const { return features_; }
   [[nodiscard]] bool closing() const { return closing_; }
@@ -105,7 +105,7 @@ class PeerLink : private core::OutboundSession {
   Shared& shared_;
   NodeInfo node_;
   LinkQueue queue_;
-  std::uint64_t session_ = 0;
+  std::uint64_t session_ = 0, handshakes_ = 0;
   std::uint64_t sequence_ = 0;  // envelopes put into frames so far
   std::optional<Features> features_;
   PressureNotices notices_;

@@ -18,7 +18,7 @@ Errc HeldQueues::hold(HeldMessages& queue, const wire::Message& message, std::ui
   Duration wait = config.held_wait;
   if (message.type == wire::kEnqueue) ends_in = Errc::expired;  // it is hosted on demand
   if (ends_in == Errc::no_such_type) {
-    wait = config.unknown_type_wait;
+    if (!context_.joining) wait = config.unknown_type_wait;
     // So that whoever asks hears why before its own deadline, which says nothing.
     if (deadline != kNever) wait = std::min(wait, (deadline - context_.now) * 3 / 4);
   }

@@ -73,6 +73,20 @@ TEST_F(DriverTest, AnIdleNodeRunsPassesOnlyForTheLeaseOfStrictTypes) {
   EXPECT_GT(driver_.strict_until(), now_);
 }
 
+// A proxy sends calls to a restarted node as soon as its port is open.
+TEST_F(DriverTest, ACallWaitsUntilTheNodeKnowsTheClustersTypes) {
+  driver_.step(now_);
+  Outcome outcome;
+  pass(node_, [&] { node_.ask({"echo", "id", "say", "hello"}, 60s, outcome); });
+  later(10s);
+  pass(node_);
+  pass(node_, [&] { node_.host("echo"); });
+  driver_.on_hosted_types(now_, node_.listener.hosted);
+  driver_.start(now_, true);
+  run_for(2s);
+  EXPECT_EQ(outcome.payload, "hello");
+}
+
 TEST_F(DriverTest, LeavingBeforeTheStartEndsAtOnce) {
   driver_.leave(now_);
   run_for(10ms);
