@@ -51,6 +51,7 @@ void Region::on_fence(const PassingFence& fence, Outputs& out) {
     case RegionState::forward:
     case RegionState::frozen:
       if (!takes()) break;
+      if (of_region && fence.target.value == fence.sender) give_way(out);
       // Where the buffer is full, or we wait for a fence ourselves, the sender asks again: an open
       // fence is repeated.
       if (own_fence_ == 0 && parked() < parked_limit_) return append(fence, out);
@@ -64,12 +65,21 @@ void Region::on_fence(const PassingFence& fence, Outputs& out) {
   out.emplace_back(AnswerFence{fence, fence.target, fence.generation, false});
 }
 
+// A node that has taken the shard back sends our fence round behind its own, so we cannot wait for
+// ours first. The old route is still open, and `go_past` starts again.
+void Region::give_way(Outputs& out) {
+  if (state_ != RegionState::forward || own_fence_ == 0) return;
+  own_fence_ = 0;
+  past_.reset();
+  pass_held(out);
+}
+
 // After the answer a node sends straight here, behind what is held. A client's next message may be
 // proxied by a node that still sends through a former owner, and what that one forwards overtakes
 // what is held. A stopping owner holds forwarded messages too, so it can answer at once.
 void Region::answer_fence(const PassingFence& fence, Outputs& out) {
   const bool of_client = fence.sender != fence.origin.value;
-  if (!of_client || held_.empty() || stopping_) {
+  if (!of_client || (held_.empty() && own_fence_ == 0) || stopping_) {
     out.emplace_back(AnswerFence{fence, self_, generation_, false});
     return;
   }

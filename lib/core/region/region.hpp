@@ -166,6 +166,7 @@ class Region {
   void end_of_stream(std::uint64_t tail, Outputs& out);
   void append(StreamItem item, Outputs& out);
   void pass_held(Outputs& out);
+  void give_way(Outputs& out);
   bool change_next(Outputs& out);
   void give_up_transfer(Outputs& out);
   void lose_transfer(Outputs& out);
