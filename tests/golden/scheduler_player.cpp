@@ -50,7 +50,7 @@ class SchedulerPlayer final : public Player {
       Method& method = methods_.at(command.words.at(0));
       slots_.release(method.sent.at(0));
       method.sent.pop_front();
-      method.times.add(command.now, std::chrono::milliseconds(number("ms")));
+      method.times.add(command.now, std::chrono::milliseconds(number("ms")), slots_.horizon());
     } else if (command.verb == "ask" || command.verb == "tell") {
       Call& call = calls_.emplace_back();
       call.method = command.words.at(0);

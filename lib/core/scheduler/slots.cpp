@@ -4,20 +4,20 @@ namespace shardbus::core {
 
 namespace {
 
-constexpr Duration kRecentHalfLife = std::chrono::milliseconds(128);
 constexpr std::int64_t kAheadCallsMax = 1024;
 
 }  // namespace
 
 std::int64_t TimeEstimate::recent(Time now) const {
-  if (now - counted_ < kRecentHalfLife) return recent_;
-  return recent_ >> std::min<std::int64_t>((now - counted_) / kRecentHalfLife, 32);
+  if (now - counted_ < half_life_) return recent_;
+  return recent_ >> std::min<std::int64_t>((now - counted_) / half_life_, 32);
 }
 
-void TimeEstimate::add(Time now, Duration sample) {
+void TimeEstimate::add(Time now, Duration sample, Duration horizon) {
+  half_life_ = std::max(kLeastHalfLife, 2 * horizon);
   mean_ = mean_ == Duration::zero() ? sample : mean_ + (sample - mean_) / 8;
   recent_ = recent(now) + 1;
-  if (now - counted_ >= kRecentHalfLife) counted_ = now;
+  if (now - counted_ >= half_life_) counted_ = now;
 }
 
 Duration TimeEstimate::cost(Time now, Duration horizon) const {
@@ -73,10 +73,13 @@ void Slots::mark_slow(Claim& claim) {
   add(claim);
 }
 
-// It falls at once and rises slowly, since a pause of either process is no distance.
+// It falls at once and rises slowly, since a pause of either process is no distance. Four long
+// samples in a row are one.
 void Slots::on_round_trip(Duration sample) {
   sample = std::clamp<Duration>(sample, {}, std::chrono::milliseconds(500));
-  round_trip_ = std::min(sample, round_trip_ + horizon() / 8);
+  round_trip_ =
+      std::min(sample, std::max(round_trip_ + horizon() / 8, std::ranges::min(last_trips_)));
+  last_trips_ = {last_trips_[1], last_trips_[2], sample};
 }
 
 }  // namespace shardbus::core

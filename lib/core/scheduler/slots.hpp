@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 
 #include "base/invariant.hpp"
@@ -12,7 +13,8 @@ namespace shardbus::core {
 // A moving average of times, which counts as short only as far as recent samples support that.
 class TimeEstimate {
  public:
-  void add(Time now, Duration sample);
+  // A sample stays recent for at least two horizons, or a distant host would never have two.
+  void add(Time now, Duration sample, Duration horizon = {});
   // A call takes far longer than expected, so nothing is sent ahead until others have ended.
   void doubt() { recent_ = 0; }
 
@@ -23,11 +25,14 @@ class TimeEstimate {
   [[nodiscard]] Duration mean() const { return mean_; }
 
  private:
+  static constexpr Duration kLeastHalfLife = std::chrono::milliseconds(128);
+
   [[nodiscard]] std::int64_t recent(Time now) const;
 
   Duration mean_{};
   std::int64_t recent_ = 0;  // samples, as of `counted_`
   Time counted_{};
+  Duration half_life_ = kLeastHalfLife;
 };
 
 // One pool of a host. While work is taken only if there is room, a free slot is always filled, and
@@ -77,6 +82,7 @@ class Slots {
   std::uint32_t extras_ = 0;
   Duration quick_{};
   Duration round_trip_{};
+  std::array<Duration, 3> last_trips_{};
 };
 
 }  // namespace shardbus::core

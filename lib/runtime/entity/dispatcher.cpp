@@ -116,7 +116,7 @@ void Dispatcher::claim(Work& work, Turn& turn, Letter& cause, Host& host) {
 
 void Dispatcher::leave_slot(Turn& turn, Duration held) {
   Turn::Claim& own = turn.claim;
-  own.method->held.add(context_.now, held);
+  own.method->held.add(context_.now, held, own.host->slots.horizon());
   own.method->slot_seconds += std::chrono::duration<double>(held).count();
   if (own.found_idle) own.host->slots.on_round_trip(context_.now - turn.since - held);
 }
@@ -138,7 +138,7 @@ void Dispatcher::on_released(Turn& turn, Duration held) {
 void Dispatcher::on_timed(Turn& turn, Duration elapsed) {
   if (turn.claim.host == nullptr) return;
   if (!turn.claim.released) leave_slot(turn, elapsed);
-  turn.claim.method->elapsed.add(context_.now, elapsed);
+  turn.claim.method->elapsed.add(context_.now, elapsed, turn.claim.host->slots.horizon());
 }
 
 void Dispatcher::release(Work& work, Turn& turn, Turn* heir) {
