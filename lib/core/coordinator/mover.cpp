@@ -12,6 +12,7 @@ namespace {
 // A durable shard carries no state, but waits for a commit. Moves that run together share that
 // commit, so each durable type has this limit instead of those of the cluster and its nodes.
 constexpr std::size_t kDurableMoves = 64;
+constexpr std::size_t kStrandedMoves = 64;
 
 }  // namespace
 
@@ -73,7 +74,7 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
         type.shards, [](const Shard& shard) { return shard.op.counts_as_move(); }));
     view.move_limit = std::min(before, most - std::min(most, open));
   }
-  if (view.move_limit == 0) allow_one_stranded(type, view);
+  prefer_stranded(now, type, view);
   apply_plan(now, name, type, view, totals);
   if (durable) return;
   std::size_t used = 0;
@@ -83,24 +84,30 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
   budget = before > used ? before - used : 0;
 }
 
-// A shard is stranded when its owner has no host for it any more. The moves that fill the limit may
-// wait for handlers that wait for it, so one such shard of each type may always move.
-void Mover::allow_one_stranded(const Type& type, PlacementSnapshot& view) const {
-  const auto lost_host = [&](NodeKey key) {
-    const Peer* owner = members_.find(key);
-    return owner != nullptr && !owner->dead && find_hosted(owner->hosts, view.type) == nullptr;
-  };
-  const auto leaves_it = [&](const Shard& shard) {
-    return shard.op.counts_as_move() && lost_host(shard.op.from);
-  };
-  if (std::ranges::any_of(type.shards, leaves_it)) return;
+bool Mover::lost_host(NodeKey node, const std::string& type) const {
+  const Peer* owner = members_.find(node);
+  return owner != nullptr && !owner->dead && find_hosted(owner->hosts, type) == nullptr;
+}
+
+// A shard is stranded when its owner has no host for it any more. It serves nobody until it has
+// moved, and the handlers that delay other moves may be waiting for it. So such shards go first,
+// under a limit of their own.
+void Mover::prefer_stranded(Time now, const Type& type, PlacementSnapshot& view) const {
   std::vector<bool> others = view.fixed;
+  std::size_t waiting = 0, open = 0;
   for (std::size_t i = 0; i < others.size(); ++i) {
+    const Op& op = type.shards[i].op;
+    if (op.counts_as_move() && now < handoffs_.slow_at(op) && lost_host(op.from, view.type)) ++open;
     if (view.fixed[i] || view.owners[i] == kNoNode) continue;
-    others[i] = !lost_host(view.owners[i]);
-    if (!others[i]) view.move_limit = 1;
+    const auto is_owner = [&](const PlacementNode& node) { return node.key == view.owners[i]; };
+    others[i] = std::ranges::any_of(view.nodes, is_owner) || !lost_host(view.owners[i], view.type);
+    if (!others[i]) ++waiting;
   }
-  if (view.move_limit > 0) view.fixed = std::move(others);
+  if (waiting == 0) return;
+  const std::size_t chosen = view.settings.rebalance.concurrency;
+  const std::size_t most = chosen == 0 ? kStrandedMoves : std::min(chosen, kStrandedMoves);
+  view.move_limit = most - std::min(most, open);
+  view.fixed = std::move(others);
 }
 
 // The strategy is not trusted: a move that does not fit the present state is left out, and what it
@@ -149,7 +156,7 @@ void Mover::apply_moves(Time now, const std::string& name, Type& type,
     }
     Shard& shard = type.shards[i];
     const Cause cause = planning_.cause_of(view, move);
-    if (move.from != kNoNode && !durable) {
+    if (move.from != kNoNode && !durable && !lost_host(move.from, name)) {
       const bool free =
           takes_move(moving, totals, move.from) && takes_move(moving, totals, move.to);
       if (!free) continue;  // planned again when another one is through, or slow

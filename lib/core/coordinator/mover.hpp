@@ -36,7 +36,8 @@ class Mover {
   void plan_type(Time now, const std::string& name, Type& type, Loads& totals, std::size_t& budget);
 
  private:
-  void allow_one_stranded(const Type& type, PlacementSnapshot& view) const;
+  [[nodiscard]] bool lost_host(NodeKey node, const std::string& type) const;
+  void prefer_stranded(Time now, const Type& type, PlacementSnapshot& view) const;
   void apply_plan(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,
                   Loads& totals);
   void apply_moves(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,
