@@ -62,7 +62,7 @@ shardbus_seeds(merge_with_unused_shard --splits --seed 612277975 --seeds 1)
 shardbus_seeds(merge_without_host --splits --seed 612273907 --seeds 1)
 shardbus_seeds(merge_from_no_host --splits --seed 712270145 --seeds 1)
 
-# In these an ask is queued for longer than the node that it came through waits when it leaves.
+# In these an ask is queued for seconds while the node that it came through leaves.
 shardbus_seeds(slow_ask_through_leaver --autopilot --splits --watches --seed 1228060089 --seeds 1)
 shardbus_seeds(nested_ask_through_leaver --seed 261 --seeds 1)
 
@@ -74,6 +74,9 @@ shardbus_seeds(leaver_meets_rival --splits --seed 514235780028 --seeds 1)
 
 # In this one a minority under a higher term still hears a member of the majority that removed it.
 shardbus_seeds(minority_hears_majority --seed 7712516133 --seeds 1)
+
+# In this one a member has missed the admission of the only other survivor.
+shardbus_seeds(survivor_unknown --durable --splits --seed 5184 --seeds 1)
 
 # In these an older worker changes nodes while the canary is away, which is no rollback.
 shardbus_seeds(canary_behind_leave --versions --seed 14771555692 --seeds 1)

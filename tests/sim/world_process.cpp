@@ -352,7 +352,7 @@ void World::step_exit(Node& node) {
   if (!node.stopping.done) return;
   if (node.stop.waits_for().empty()) {
     ledger_.count("complete_stops");
-  } else if (config_.lossless) {
+  } else if (config_.leave_timeout == WorldConfig{}.leave_timeout) {
     fail(node.name + " waited until its deadline for " + std::string(node.stop.waits_for()));
   } else {
     ledger_.count("stops_at_deadline");

@@ -45,6 +45,14 @@ void DigestIntake::accept(const Digest& digest) {
     return;
   }
   liveness_.heard(digest.from.key);
+  // A member whose set is from before our admission does not listen to us, and all whom it knows
+  // may have died.
+  if (digest.set.stamp < roster_.set().stamp) {
+    const Member* const self = find_member(roster_.set(), context_.self);
+    if (self != nullptr && self->state != MemberState::joining &&
+        digest.set.stamp.number < self->age)
+      gossip_.answer(digest.from.key);
+  }
   for (const NodeKey key : digest.dead) deaths_.learn(key, "told by a member");
   if (outbox_.stopped()) return;
   leadership_.feed();
