@@ -97,7 +97,8 @@ def search(scenario: Scenario, without: str | None = None, depth: int = 10_000) 
         states = int(float(stored[1])) if stored else 0
         if found := re.search(r"violated +!\((lost|repeated|reordered|ask_failed|stuck)\)"
                               r"|pan:1: (non-progress cycle)", report):
-            return Result(found[1] or found[2], states, run("./pan -S", check=False))
+            trail = re.findall(r"(?m)^\d (?:->|ends).*\n", run("./pan -S", check=False))
+            return Result(found[1] or found[2], states, "".join(trail))
         if "errors: 0" not in report or re.search("too small|not completed|MEMLIM", report):
             raise IncompleteSearchError(report)
         return Result(None, states)
