@@ -13,6 +13,7 @@
 #include "base/model/allocation.hpp"
 #include "base/model/cluster_side.hpp"
 #include "base/model/keys.hpp"
+#include "base/model/queue_support.hpp"
 #include "base/model/standing.hpp"
 #include "base/time.hpp"
 #include "core/coordinator/coordinator.hpp"
@@ -72,6 +73,8 @@ class ControlPlane {
   [[nodiscard]] std::vector<std::string> only_here() const;
   // While this node leaves, until LeaveDone.
   [[nodiscard]] Standing standing() const;
+  // Whether this node is a member, and has a table if any other has.
+  [[nodiscard]] bool knows_cluster() const;
   [[nodiscard]] bool wants_busy() const;
   // Off, unless this node decides.
   [[nodiscard]] coordinator::AutopilotStatus autopilot() const;
@@ -81,6 +84,7 @@ class ControlPlane {
   [[nodiscard]] ClusterSide possible_side() const;
   // Whether the last digest of another member lacks the feature.
   [[nodiscard]] bool member_lacks(std::string_view feature) const;
+  [[nodiscard]] QueueSupport queue_support() const;
   [[nodiscard]] Time joined_at() const;  // kNever: not a member yet
   [[nodiscard]] const Vote& vote() const;
   [[nodiscard]] Authority authority() const;

@@ -9,6 +9,7 @@
 #include "runtime/data/peer_door.hpp"
 #include "runtime/data/storage.hpp"
 #include "runtime/watch/watched_entities.hpp"
+#include "runtime/data/queue_host.hpp"
 
 namespace shardbus::runtime {
 
@@ -42,6 +43,7 @@ struct DataParts {
   PeerDoor peers{context, routing, router, topology, peer_closer};
   PartitionCommands partition_commands{
       context, {shards, router, partition_routes, partition_owner, remote.workers()}};
+  QueueHost queues{context, catalog, links, router, entities};
   std::unique_ptr<Storage> storage{};  // null without a store
   Time born{};
   Standing standing{};
