@@ -6,12 +6,10 @@
 /* --- The leaving node --- */
 
 #define BUFFERS (len(route_buffer[me]) + len(region_buffer[me]) > 0)
-/* What a former forwarder passed on is under way until its own fence returns. */
-#define MAY_FENCE (my.round == 0 && (!BUFFERS || WITHOUT(EMPTY_BUFFERS)) && \
-                   (my.own_fence_via == NOBODY || WITHOUT(OWN_FENCE_FIRST)))
 /* The coordinator decides this, because only it knows of moves that have yet to arrive. */
 #define HANDED_OFF (my.stopping && ((FUTURE_OWNERS & BIT(me)) == 0) && my.region != SENDING)
-#define MEMBERS (PEERS & ~my.seen_removed & ~my.gone)
+/* A peer that has been removed may still have calls on its link, so it is awaited until DONE. */
+#define AWAITED (PEERS & ~my.gone & ~my.written_off)
 #define LEADS_THROUGH(n) \
   ((my.used && my.via == n) || (PASSES && my.next == n) || my.own_fence_via == n || \
    (my.bypass == n && WITH(BYPASS_COUNTS)))
@@ -20,7 +18,7 @@ inline begin_round() {
   WHEN(my.used && WITH(ROUTE_ROUND),
        my.round = BIT(ROUTE_ROUND_FENCE); my.round_via = my.via;
        send(my.via, FENCE, me, ROUTE_ROUND_FENCE, 0));
-  WHEN(PASSES && WITH(REGION_ROUND),
+  WHEN((PASSES || my.own_fence_via != NOBODY) && WITH(REGION_ROUND),
        my.round = my.round | BIT(REGION_ROUND_FENCE); send(me, FENCE, me, REGION_ROUND_FENCE, 0))
 }
 
@@ -78,16 +76,14 @@ inline settle() {
     :: my.session == OPEN && my.stopping ->
       WHEN(WITH(CLIENT_DRAIN), signal(CLIENT, DRAIN));
       my.session = (WITH(CLIENT_FIN) -> DRAINING : FINISHED)
-    :: my.session == FINISHED && MAY_FENCE -> begin_round(); my.session = FENCING
+    :: my.session == FINISHED && (len(route_buffer[me]) == 0 || WITHOUT(EMPTY_BUFFERS)) ->
+      begin_round(); my.session = FENCING
     :: my.session == FENCING && my.round == 0 -> signal(CLIENT, FIN_ACK); my.session = REPLYING
     :: my.session == REPLYING && (!my.ask_open || WITHOUT(DONE_LAST)) ->
       signal(CLIENT, DONE); my.session = (WITH(CLIENT_GOODBYE) -> ENDING : CLOSED)
-    :: my.phase == EXITING && my.session == CLOSED && !my.ask_open &&
-       (MAY_FENCE || WITHOUT(LAST_ROUND)) ->
-      WHEN(my.told && WITH(LAST_ROUND), begin_round()); my.phase = FENCING
-    :: my.phase == FENCING && my.round == 0 ->
-      WHEN(WITH(PEER_DRAIN), tell_peers(MEMBERS, DRAIN)); my.phase = DRAINING
-    :: my.phase == DRAINING && !BUFFERS && ((MEMBERS & ~my.fins) == 0 || WITHOUT(PEER_FIN)) ->
+    :: my.phase == EXITING && my.session == CLOSED && !my.ask_open ->
+      WHEN(WITH(PEER_DRAIN), tell_peers(AWAITED, DRAIN)); my.phase = DRAINING
+    :: my.phase == DRAINING && !BUFFERS && ((AWAITED & ~my.fins) == 0 || WITHOUT(PEER_FIN)) ->
       my.removed = true; WHEN(WITH(PEER_DONE), tell_peers(PEERS & ~my.gone, DONE));
       my.phase = ENDING
     :: else -> break
@@ -98,12 +94,12 @@ inline settle() {
 #define MAY_EXIT (my.phase == ENDING && \
                   ((PEERS & ~my.goodbyes & ~my.gone & ~ended) == 0 || WITHOUT(PEER_GOODBYE)))
 #define HEARS (UP(me) && !my.removed)
-#define UNSEEN(n) (PEERS & BIT(n) & ~my.seen_removed & ~my.gone)
 #define FROM(n) \
   :: d_step { n != me && n <= CLIENT && len(LINK(n, me)) > 0 -> \
               LINK(n, me) ? msg; LINK(me, me) ! msg }
 #define NEWS_OF(n) \
-  :: HEARS && UNSEEN(n) && node[n].removed -> my.seen_removed = my.seen_removed | BIT(n) \
+  :: WITHOUT(AWAITING_REMOVED) && HEARS && (AWAITED & BIT(n)) && node[n].removed -> \
+    my.written_off = my.written_off | BIT(n) \
   :: d_step { HEARS && (PEERS & BIT(n) & ended & ~my.gone) -> send(me, DEATH, n, 0, 0) }
 
 active [NODES] proctype Node() provided (begun) {
@@ -127,7 +123,7 @@ active [NODES] proctype Node() provided (begun) {
           send(asker, REPLY, 0, 0, 0); asker = NOBODY
         }
       :: d_step { me == TELLER && my.phase == OPEN && sent < CALLS ->
-          sent++; my.told = true; route_buffer[me] ! CALL, me, me, sent, 0, false
+          sent++; route_buffer[me] ! CALL, me, me, sent, 0, false
         }
       :: UP(me) && (LEAVERS & BIT(me)) && !my.stopping -> my.stopping = true
       :: UP(me) && my.phase == OPEN && HANDED_OFF && (me != TELLER || sent == CALLS) ->

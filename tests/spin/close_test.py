@@ -14,7 +14,7 @@ REMOVALS = [
     ("AWAITING_FIN_ACK", "owner_leaves", "reordered"),
     ("DONE_LAST", "owner_leaves", "ask_failed"),
     ("CLIENT_GOODBYE", "owner_leaves", "ask_failed"),
-    ("LAST_ROUND", "handler_tells_while_two_leave", "lost"),
+    ("AWAITING_REMOVED", "handler_tells_while_two_leave", "lost"),
     ("PEER_DRAIN", "remote_owner_leaves", "stuck"),
     ("PEER_FIN", "remote_owner_leaves", "lost"),
     ("PEER_FENCES", "remote_owner_leaves", "reordered"),

@@ -40,7 +40,8 @@ inline arrive() {
     :: my.region == OWNER && msg.kind == CALL && (my.own_fence_via == NOBODY || msg.forwarded) ->
       handle()
     :: my.region == OWNER && msg.kind == FENCE &&
-       (msg.number <= OWN_FENCE || my.own_fence_via == NOBODY || len(region_buffer[me]) == 0) ->
+       (msg.number <= OWN_FENCE || my.own_fence_via == NOBODY ||
+        (len(region_buffer[me]) == 0 && WITHOUT(OWN_FENCE_FIRST))) ->
       send(msg.origin, FENCE_OK, msg.generation, msg.number, my.owned)
     :: PASSES && my.own_fence_via == NOBODY ->
       transmit(my.next, msg.kind, msg.origin, msg.number, msg.generation, true)
@@ -121,7 +122,6 @@ inline forget(n) {
   my.gone = my.gone | BIT(n);
   my.fins = my.fins | BIT(n);
   my.fin_sent = my.fin_sent | BIT(n);
-  my.seen_removed = my.seen_removed | BIT(n);
   my.drained_by = my.drained_by & ~BIT(n);
   WHEN(my.via == n, my.used = false; my.fencing = false; my.via = OWNER_AT(my.entry));
   WHEN(my.round_via == n, my.round = my.round & ~BIT(ROUTE_ROUND_FENCE));

@@ -52,11 +52,10 @@ typedef NodeState {
   bool stopping;
   bool removed;
   bool ask_open;
-  bool told;       /* one of its handlers has sent a tell */
   byte round;      /* the round's open fences */
   byte round_via = NOBODY;
   /* Sets of peers. */
-  byte fins, goodbyes, drained_by, fin_sent, seen_removed, gone
+  byte fins, goodbyes, drained_by, fin_sent, written_off, gone
 }
 
 NodeState node[NODES + 1];
@@ -111,7 +110,7 @@ inline end_process() {
   my.region = NONE; my.entry = 0; my.via = 0; my.used = false; my.fencing = false;
   my.proxies = false; my.owned = 0; my.next = 0; my.own_fence_via = 0; my.bypass = 0;
   my.fins = 0; my.goodbyes = 0; my.drained_by = 0; my.fin_sent = 0;
-  my.seen_removed = 0; my.gone = 0
+  my.written_off = 0; my.gone = 0
 }
 
 inline show_message() {
