@@ -7,7 +7,6 @@ from pathlib import Path
 
 from cluster import Cluster, Node
 from figures import Figures
-from front import SlowLink
 from ports import NODE_PORTS, free_port
 from runners import Runner
 from tallies import TYPES
@@ -38,8 +37,8 @@ class Brokers(Cluster):
         if delay:
             outer = free_port()
             flags += [f"--advertise=127.0.0.1:{outer}", "--unix-sockets=false"]
-            for offset in range(NODE_PORTS):
-                self.enter_context(SlowLink(port + offset, outer + offset, delay))
+            self.spawn(sys.executable, Path(__file__).with_name("slow_links.py"), str(delay),
+                       *(f"{outer + offset}:{port + offset}" for offset in range(NODE_PORTS)))
         self.public[name] = f"tcp://127.0.0.1:{outer}"
         self.define(name, *flags, listen=f"tcp://127.0.0.1:{port}")
 

@@ -17,7 +17,7 @@ import shardbus
 from brokers import Brokers
 from cluster import PATIENT
 from figures import Figures
-from front import Nginx
+from nginx import Nginx
 from postgres import Postgres
 from runners import LANGUAGES, Runner, embeds_node
 from traffic import TIMEOUT, HttpCaller, PackageCaller, RunnerCaller, Traffic

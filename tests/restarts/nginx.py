@@ -1,17 +1,13 @@
-"""What stands between callers and brokers: slow links, and nginx."""
+"""A private nginx in front of the gateways."""
 
-import contextlib
 import os
-import queue
 import shutil
-import time
 from pathlib import Path
 
 from daemons import Process
 from ports import free_port
-from proxy import Proxy, background
 
-# With max_fails, nginx would avoid a restarted broker for longer than a round of restarts takes.
+# The upstream and the location are those of bin/docs/gateway.md.
 CONFIGURATION = """
 daemon off; master_process off; pid nginx.pid; error_log stderr;
 events {{}}
@@ -19,11 +15,12 @@ http {{
   access_log off;
   client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp;
   uwsgi_temp_path tmp; scgi_temp_path tmp;
-  upstream brokers {{ {servers} }}
+  upstream brokers {{ {servers} keepalive 32; keepalive_timeout 500ms; }}
   server {{
     listen 127.0.0.1:{port};
     location / {{
       proxy_pass http://brokers; proxy_http_version 1.1; proxy_set_header Host $http_host;
+      proxy_set_header Connection ""; proxy_connect_timeout 2s;
     }}
   }}
 }}
@@ -40,30 +37,3 @@ class Nginx(Process):
         servers = " ".join(f"server {gateway} max_fails=0;" for gateway in gateways)
         (folder / "nginx.conf").write_text(CONFIGURATION.format(servers=servers, port=self.port))
         super().__init__(program, "-p", folder, "-c", "nginx.conf", "-e", "stderr", folder=folder)
-
-
-class SlowLink(Proxy):
-    """Delays every byte by the same time in each direction, without limiting the rate."""
-
-    def __init__(self, target: int, port: int, seconds: float) -> None:
-        self._seconds = seconds
-        super().__init__(target, port)
-
-    def _copy(self, connection, source, sink) -> None:
-        chunks = queue.Queue(4096)
-
-        def deliver() -> None:
-            data = True
-            while data:
-                due, data = chunks.get()
-                time.sleep(max(0.0, due - time.monotonic()))
-                with contextlib.suppress(OSError):
-                    sink.sendall(data)
-
-        writer = background(deliver)
-        try:
-            while data := source.recv(1 << 16):
-                chunks.put((time.monotonic() + self._seconds, data))
-        finally:
-            chunks.put((time.monotonic() + self._seconds, b""))
-            writer.join()
