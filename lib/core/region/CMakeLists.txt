@@ -1,1 +1,1 @@
-shardbus_module(data HOT region.cpp SOURCES region_stream.cpp)
+shardbus_module(data SOURCES incoming_streams.cpp outgoing_stream.cpp region.cpp)

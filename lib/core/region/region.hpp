@@ -1,10 +1,8 @@
 // The owner's side of one shard: may a message be handled here, and how does the shard move away
 // or arrive.
 //
-// Decides the states none, owner, sending, forward, incoming, frozen (PROTOCOL.md "Handoff"; the
-// rules' numbers below are those of its design). Two differ from that: a FREEZE ends the transfer,
-// not the sender's whole session (rule 21), and a forwarder passes a next owner that leaves
-// (rule 11). Invariants:
+// Decides the states none, owner, sending, forward, incoming and frozen, by the numbered rules of
+// NODES.md "Handoff". Its parts keep the streams, the fence and the buffers. Invariants:
 //  - a message is handed to the entities only in state owner;
 //  - a generation once frozen or passed is never owned here;
 //  - what is handed on keeps the order in which it arrived.
@@ -12,12 +10,16 @@
 #pragma once
 
 #include <cstdint>
-#include <list>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/marks.hpp"
+#include "core/region/incoming_streams.hpp"
+#include "core/region/move_plan.hpp"
+#include "core/region/outgoing_stream.hpp"
+#include "core/region/own_fence.hpp"
+#include "core/region/region_buffer.hpp"
 #include "core/region/region_types.hpp"
 #include "core/region/sender_marks.hpp"
 
@@ -33,9 +35,9 @@ struct RegionCounters {
 
 class Region {
  public:
-  using Outputs = std::vector<RegionOutput>;
+  using Outputs = RegionOutputs;
 
-  Region(NodeKey self, std::uint32_t parked_limit) : self_(self), parked_limit_(parked_limit) {}
+  Region(NodeKey self, std::uint32_t parked_limit) : parked_limit_(parked_limit), self_(self) {}
 
   // What to do with a message that arrived for this shard.
   enum class Verdict : std::uint8_t {
@@ -47,15 +49,13 @@ class Region {
   };
   // The hot path: state owner costs a comparison and a look at the sender's mark.
   Verdict arrive(std::uint64_t sender, Generation stamped) {
-    if (state_ == RegionState::owner && !stopping_ && own_fence_ == 0) {
-      return admit(sender, stamped);
-    }
-    return arrive_elsewhere();
+    if (!serves()) return arrive_elsewhere();
+    return admit(sender, stamped) ? Verdict::deliver : Verdict::stale;
   }
   void park(Parked message, Outputs& out);
   // Delivers what is held because of a stop, for `on_stopped` to return unless it was needed.
   void release_while_stopping(Outputs& out) {
-    if (stopping_ && own_fence_ == 0) release_held(out);
+    if (stopping_) release_held(out);
   }
   void on_fence(const PassingFence& fence, Outputs& out);
 
@@ -95,7 +95,7 @@ class Region {
   // Sends the own fence again if it is open: its path or its answer may have been lost (rule 18).
   void resend_own_fence(Outputs& out);
   // A client or worker is gone: its mark is not needed any more.
-  void forget_sender(std::uint64_t sender);
+  void forget_sender(std::uint64_t sender) { marks_.retire(sender); }
   void on_sender_back(std::uint64_t sender) { marks_.on_return(sender); }
   // Drops what is held past its deadline (rule 19), and a transfer that was overtaken.
   void expire(Time now, Outputs& out);
@@ -107,8 +107,9 @@ class Region {
   // know, or it takes an older move, whose ACK was lost, for one that never ended.
   [[nodiscard]] NodeKey lost_to() const { return lost_to_; }
   [[nodiscard]] bool stopping() const { return stopping_; }
-  [[nodiscard]] NodeKey next() const { return next_; }                           // while stopping
-  [[nodiscard]] Generation next_generation() const { return next_generation_; }  // likewise
+  // While stopping: the move's target, or this node if the move was called off.
+  [[nodiscard]] NodeKey next() const { return plan_.active() ? plan_.move().next : self_; }
+  [[nodiscard]] Generation next_generation() const { return plan_.move().generation; }
   // Whether a stream of that generation could still make this node the owner.
   [[nodiscard]] bool may_receive(Generation move) const {
     if (state_ == RegionState::incoming && generation_ == move) return true;
@@ -116,15 +117,13 @@ class Region {
   }
   [[nodiscard]] bool owns() const { return state_ == RegionState::owner; }
   // It owns the shard, and holds no message back.
-  [[nodiscard]] bool serves() const { return owns() && !stopping_ && own_fence_ == 0; }
+  [[nodiscard]] bool serves() const { return owns() && !stopping_ && !own_fence_.is_open(); }
   // What others send through here goes there, now or once our fence is through.
   [[nodiscard]] bool passes_to(NodeKey node) const {
     return passes() && (other_ == node || (past_ && past_->owner == node));
   }
   // Whether messages that this region sent through that node may still be on their way.
-  [[nodiscard]] bool fences_through(NodeKey node) const {
-    return own_fence_ != 0 && own_fence_via_ == node;
-  }
+  [[nodiscard]] bool fences_through(NodeKey node) const { return own_fence_.goes_through(node); }
   // What comes here goes on to `other()`: to the next owner after our ACK, or back to the old one
   // that still has everything after our part of a move was frozen.
   [[nodiscard]] bool passes() const {
@@ -136,98 +135,61 @@ class Region {
            state_ == RegionState::incoming;
   }
   [[nodiscard]] std::size_t parked() const {
-    return held_.size() + arrived_.size() + retained_.size();
+    return held_.messages() + incoming_.arrived() + outgoing_.retained();
   }
   [[nodiscard]] const RegionCounters& counters() const { return counters_; }
   [[nodiscard]] const Marks& marks() const { return rare_; }
   [[nodiscard]] std::string state_text() const;
 
  private:
-  // A stream from another node. After its tail it goes on as what that node forwards, also while
-  // this node hands the shard on or takes it again from somebody else, until the head of that
-  // node's next stream.
-  struct Inflow {
-    NodeKey from;
-    Generation generation;
-    std::uint64_t expected = 0;  // index of the next item
-    bool complete = false;       // its tail was taken
-  };
+  class Checked;
 
-  Verdict admit(std::uint64_t sender, Generation stamped);
+  bool admit(std::uint64_t sender, Generation stamped) {
+    if (marks_.admit(sender, stamped)) return true;
+    ++counters_.stale_messages;
+    rare_.hit(Mark::stale_stamp_refused);
+    return false;
+  }
   Verdict arrive_elsewhere();
-  void become_owner(Generation generation);
-  void become_incoming(Generation generation, NodeKey from, Outputs& out);
-  Inflow* inflow_of(NodeKey from, Generation generation, std::uint64_t index, Outputs& out);
-  void close_inflow();  // of the transfer that is not completed
-  void fill(std::uint64_t index, StreamItem item, Outputs& out);
-  void take_forwarded(bool source, StreamItem item, Outputs& out);
-  void apply_accepted(StreamItem item, Outputs& out);  // accepted by the former owner
-  void apply_item(StreamItem item, Outputs& out);
-  void end_of_stream(std::uint64_t tail, Outputs& out);
-  void append(StreamItem item, Outputs& out);
-  void pass_held(Outputs& out);
-  bool change_next(Outputs& out);
-  void give_up_transfer(Outputs& out);
-  void lose_transfer(Outputs& out);
-  // We forwarded before, and what went that way is not known to be through.
-  [[nodiscard]] bool took_over_a_way() const {
-    return own_fence_ != 0 && (state_ == RegionState::incoming || state_ == RegionState::owner);
-  }
-  void open_own_fence(NodeKey via);
-  void pass_behind(StreamItem item, Outputs& out);
-  // It went that way behind our fence, and has come back.
-  template <class Item>
-  [[nodiscard]] bool returned(const Item& item) const {
-    return state_ == RegionState::owner && item.passed == generation_;
-  }
-  void release_held(Outputs& out);
-  void fail_held(Outputs& out);
-  void answer_fence(const PassingFence& fence, Outputs& out);
-  void release_fences(Outputs& out);
-  void take_back(Generation generation, Outputs& out);
-  void lose_retained(Outputs& out);
-  void lose_arrived(Outputs& out);
-  void abandon_transfer(Outputs& out);
-  void resume(std::vector<SavedEntity> states, std::vector<Parked> unstarted, Outputs& out);
   bool passed(Generation generation);
+
+  // --- changes of state ---
+  void become_owner(Generation generation);
+  void renew(Generation generation, Outputs& out);
+  void become_incoming(Generation generation, NodeKey from, Outputs& out);
+  bool open_stream(const StreamId& stream, std::uint64_t index, Outputs& out);
+  void end_of_stream(std::uint64_t tail, Outputs& out);
+  void take_back(Generation generation, Outputs& out);
+  void lose_outgoing(Outputs& out);
+  void lose_incoming(Outputs& out);
+  void after_own_fence(Outputs& out);
+
+  // --- where a message or fence goes in each state ---
+  void take_forwarded(bool source, StreamItem item, Outputs& out);
+  void apply_item(StreamItem item, bool accepted, Outputs& out);
+  [[nodiscard]] bool follows_own_fence(Generation mark) const;
+  void pass_behind(StreamItem item, Outputs& out);
+  void answer_fence(const PassingFence& fence, Outputs& out);
+  void release_held(Outputs& out);
 
   // First what every message asks, in one place.
   RegionState state_ = RegionState::none;
-  bool stopping_ = false;        // owner: BEGIN taken, handlers still run
-  std::uint64_t own_fence_ = 0;  // open fence of rules 7 and 11; 0: none
-  Generation generation_;        // owner: own; sending, forward, incoming: of the move
-  SenderMarks marks_;
-  NodeKey self_;
+  bool stopping_ = false;     // owner: BEGIN taken, handlers still run
+  bool source_dead_ = false;  // incoming, frozen: `other_` is dead
   std::uint32_t parked_limit_;
-  NodeKey other_;                        // sending, forward: next; incoming: from
-  NodeKey lost_to_;                      // none: see lost_to()
-  Term term_;                            // streams of an older one do not begin any more
-  Generation frozen_;                    // never own this or an older one
-  Generation next_generation_;           // while stopping
-  NodeKey next_;                         // while stopping; ourselves: the move was called off
-  Generation refused_;                   // never begin this move or an older one
-  std::vector<SavedEntity> sent_ahead_;  // sending: states that are no items of the stream
-  // Lists, as most shards never have any: an empty deque takes half a KiB.
-  std::list<StreamItem> retained_;  // sending: everything since the stream's start
-  // sending: the table names a newer generation than this transfer's. Its ACK may still be under
-  // way; if none comes, the next owner never took it and owns by another right.
-  bool overtaken_ = false;
-  Time overtaken_until_{};          // set when first looked at
-  std::uint64_t sent_ = 0;          // items of the stream so far
+  OwnFence own_fence_;
+  SenderMarks marks_;
+  Generation generation_;  // owner: own; sending, forward, incoming: of the move
+  NodeKey self_;
+  NodeKey other_;                   // sending, forward: next; incoming: from
+  NodeKey lost_to_;                 // none: see lost_to()
+  Term term_;                       // streams of an older one do not begin any more
+  Generation frozen_;               // never own this or an older one
   std::optional<TableEntry> past_;  // passing, own fence open: who is the next one behind it
-  bool streamless_ = false;         // passing: to a node that had no stream of ours
-  bool source_dead_ = false;        // incoming, frozen: `other_` is dead
-  std::vector<Inflow> inflows_;     // at most two per node
-  NodeKey source_;                  // whose stream made or makes us owner
-  Generation source_generation_;    // and that stream's
-  std::list<StreamItem> arrived_;   // incoming: until the tail; frozen: until we hear who owns
-  std::list<Parked> held_;          // stopping, incoming, own fence open: arrived directly
-  std::vector<PassingFence> held_fences_;  // behind `held_`: the last one of each client
-  std::uint64_t own_fences_ = kOwnFenceIds;
-  NodeKey own_fence_via_;
-  Generation passed_generation_;  // rule 7: of the stream that went that way
-  bool passed_behind_ = false;    // messages of it after the fence
-  std::optional<std::pair<Generation, NodeKey>> waiting_begin_;  // BEGIN during an own fence
+  MovePlan plan_;
+  OutgoingStream outgoing_;
+  IncomingStreams incoming_;
+  RegionBuffer held_;
   RegionCounters counters_;
   Marks rare_;
 };

@@ -110,5 +110,6 @@ struct DropEntities {
 using RegionOutput =
     std::variant<StopEntities, SendItem, AckStream, AnswerCoordinator, AnswerFence, SendOwnFence,
                  PassFence, RestoreEntity, DeliverParked, FailParked, DropEntities>;
+using RegionOutputs = std::vector<RegionOutput>;
 
 }  // namespace shardbus::core
