@@ -4,8 +4,8 @@
 file(GLOB_RECURSE cores CONFIGURE_DEPENDS core/*.cpp)
 shardbus_test(property core SOURCES ${cores} ../support/handoff_world.cpp OPTIMISED BUSY COST 20
               LONG */Convergence.ComesToRest*/ring* */Convergence.ComesToRest*/rendezvousInZones)
-shardbus_command_test(property handoff_full COMMAND property_core --gtest_filter=Handoff.* FULL
-                      BUSY)
+shardbus_command_test(property handoff_full FULL BUSY
+                      COMMAND property_core --gtest_filter=Handoff.*:AnyInput.*)
 set_property(TEST property.handoff_full APPEND PROPERTY ENVIRONMENT SHARDBUS_RUNS=10)
 
 file(GLOB wire CONFIGURE_DEPENDS wire/*.cpp)

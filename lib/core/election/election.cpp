@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
 #include "base/model/text.hpp"
 #include "base/overloaded.hpp"
 
@@ -10,6 +11,7 @@ Election::Election(Config config) : config_(std::move(config)), random_(config_.
 
 std::vector<Output> Election::step(Time now, const Input& input) {
   now_ = now;
+  const Commitment before{vote_, promise_until_, resigned_};
   std::vector<Output> out;
   std::visit(Overloaded{[&](const View& view) {
                           view_ = view;
@@ -30,7 +32,25 @@ std::vector<Output> Election::step(Time now, const Input& input) {
                         [](const Tick&) {}},
              input);
   settle(now, out);
+  check(before);
   return out;
+}
+
+// These hold for any sequence of inputs, so they assume nothing about other nodes.
+void Election::check(const Commitment& before) const {
+  invariant(before.resigned <= resigned_, "a resignation is final");
+  invariant(vote_.term <= max_term_, "the next claim is above every vote");
+  invariant(authority_ == Authority::none || (claiming() && authority_term_ == vote_.term &&
+                                              takes_part(view_.set, config_.self)),
+            "only a member decides, and only in the term that it claims");
+  if (config_.break_repeat_lower_term) return;  // for the simulator's checker to find
+  invariant(before.vote.term <= vote_.term, "the term of a vote never goes back");
+  const NodeKey former = before.vote.claimant;
+  if (former == vote_.claimant || former == kNoNode) return;
+  invariant(before.vote.term < vote_.term, "a member votes for one claimant per term");
+  const bool lapsed = now_ >= before.promise_until || contains(view_.dead, former);
+  invariant(released(former, before.vote.term) || (former != config_.self && lapsed),
+            "a promise holds until it expires, or its claimant resigns or dies");
 }
 
 void Election::digest_seen(Time now, const DigestSeen& digest, std::vector<Output>& out) {

@@ -110,6 +110,14 @@ class Election {
     Time supports_until{};  // it repeated my digest; counted from its sending
   };
 
+  // What this node has told the others, and has to stand by.
+  struct Commitment {
+    Vote vote;
+    Time promise_until;
+    Term resigned;
+  };
+
+  void check(const Commitment& before) const;
   void digest_seen(Time now, const DigestSeen& digest, std::vector<Output>& out);
   void note_support(const DigestSeen& digest, Peer& peer);
   void consider(Time now, const DigestSeen& digest, std::vector<Output>& out);

@@ -2,19 +2,35 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
 #include "base/model/text.hpp"
 
 namespace shardbus::membership {
 
 std::vector<Output> Membership::step(Time now, const Input& input) {
   now_ = now;
+  const MemberSet before = brief_of(set_);
   std::vector<Output> out;
   if (const auto* created = std::get_if<Create>(&input)) create(created->node, out);
   if (const auto* set = std::get_if<Seen>(&input)) seen(*set, out);
   if (const auto* turn = std::get_if<Decide>(&input)) decide(*turn, out);
   was_member_ = was_member_ || in_set();
   if (!out.empty()) note_committed();
+  check(before);
   return out;
+}
+
+// An adopted list is whatever a peer sent, so nothing is asserted about its contents.
+void Membership::check(const MemberSet& before) const {
+  invariant(before.stamp <= set_.stamp, "the stamp of the member set never goes back");
+  invariant(!set_.counted || set_.stamp.number <= committed_, "a commit is remembered");
+  if (before.stamp != set_.stamp) return;
+  invariant(set_.counted || !before.counted, "a committed version stays committed");
+  invariant(set_.evidence || !before.evidence, "a version never loses its evidence flag");
+}
+
+bool Membership::made_in(Term term) const {
+  return set_.stamp.term == term && set_.stamp.claimant == config_.self;
 }
 
 void Membership::create(const NodeInfo& node, std::vector<Output>& out) {
@@ -95,7 +111,9 @@ void Membership::note_removal(std::vector<Output>& out) {
 
 void Membership::decide(const Decide& input, std::vector<Output>& out) {
   if (set_.members.empty()) return;
-  if (set_.stamp.term != input.term || set_.stamp.claimant != config_.self) {
+  // A rival has made this version. The election claims a higher term as soon as it sees it.
+  if (Stamp{input.term, config_.self, set_.stamp.number} < set_.stamp) return;
+  if (!made_in(input.term)) {
     rare_.hit_if(!set_.counted, Mark::uncounted_taken_over);
     propose(set_.members, input.term, "own term", out);
   }
@@ -219,6 +237,9 @@ bool Membership::keeps_quorum(NodeKey without, const Wishes& wishes) const {
 // The list that counted last stays in the denominator until the new one counts.
 void Membership::propose(std::vector<Member> members, Term term, std::string what,
                          std::vector<Output>& out) {
+  invariant((set_.counted && made_in(term)) || members == set_.members,
+            "a coordinator changes only a committed version of its own term");
+  invariant(members.size() <= set_.members.size() + 1, "members are admitted one at a time");
   if (set_.counted) set_.previous = keys_of(set_.members);
   set_.members = std::move(members);
   set_.stamp = Stamp{term, config_.self, set_.stamp.number + 1};

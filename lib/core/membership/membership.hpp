@@ -92,6 +92,8 @@ class Membership {
   [[nodiscard]] const Marks& marks() const { return rare_; }
 
  private:
+  void check(const MemberSet& before) const;
+  [[nodiscard]] bool made_in(Term term) const;
   void create(const NodeInfo& node, std::vector<Output>& out);
   void seen(const Seen& input, std::vector<Output>& out);
   void merge_equal(const MemberSet& other, std::vector<Output>& out);
