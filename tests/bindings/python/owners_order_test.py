@@ -85,7 +85,7 @@ class Model:
     def hand_over(self):
         shard, to = self.random.randrange(SHARDS), self.random.choice(NAMES)
         source = self.owner(shard)
-        # A node fences its own old way before it owns again (section 12.4, rule 6).
+        # A node fences its own old way before it owns again (section 12.4, rule 7).
         under_way = any(shard_of(item) == shard for queue in self.links.values()
                         for _, item in queue)
         if to == source or (under_way and (to, shard) in self.forwarded):
