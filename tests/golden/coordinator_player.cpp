@@ -34,6 +34,7 @@ class CoordinatorPlayer final : public Player {
     if (command.verb == "tick") return out;
     return out + lines_of(coordinator_.step(command.now, coordinator::Tick{}));
   }
+  [[nodiscard]] Marks marks() const override { return coordinator_.marks(); }
 
  private:
   static coordinator::Config config() {

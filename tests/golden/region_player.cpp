@@ -34,6 +34,14 @@ class RegionPlayer final : public Player {
     for (const std::string& line : world_.take_trace()) out += line + "\n";
     return std::exchange(shown_, {}) + out;
   }
+  [[nodiscard]] Marks marks() const override {
+    Marks all;
+    for (const auto& [key, one] : world_.nodes()) {
+      all.add(one.region.marks());
+      all.add(one.route.marks());
+    }
+    return all;
+  }
 
  private:
   void order(const Command& c) {

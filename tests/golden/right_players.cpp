@@ -32,6 +32,7 @@ class MembershipPlayer final : public Player {
     const std::string out = lines_of(membership_.step(command.now, input));
     return out + to_text(membership_.set()) + "\n";
   }
+  [[nodiscard]] Marks marks() const override { return membership_.marks(); }
 
  private:
   static membership::Wishes wishes(const Command& command) {
@@ -68,6 +69,7 @@ class ElectionPlayer final : public Player {
     if (command.verb == "state") return election_.state_text() + "\n";
     return lines_of(election_.step(command.now, input(command)));
   }
+  [[nodiscard]] Marks marks() const override { return election_.marks(); }
 
  private:
   static election::Config config() {

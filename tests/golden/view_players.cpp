@@ -24,6 +24,7 @@ class FailurePlayer final : public Player {
     if (command.verb == "state") return detector_.state_text() + "\n";
     return lines_of(detector_.step(command.now, inputs.at(command.verb)));
   }
+  [[nodiscard]] Marks marks() const override { return detector_.marks(); }
 
  private:
   failure::Detector detector_{failure::Config{}};

@@ -22,14 +22,26 @@ std::string read(const fs::path& path) {
   return text.str();
 }
 
+void expect_probe(const Player& player, std::string_view name) {
+  const auto* const found = std::ranges::find(kMarkNames, name);
+  ASSERT_NE(found, kMarkNames.end()) << "marks.def has no probe " << name;
+  EXPECT_TRUE(player.marks().has(static_cast<Mark>(found - kMarkNames.begin())))
+      << "the transcript has not reached the probe " << name;
+}
+
 // The file as it should be: comments and commands as they are, each with its transcript.
 std::string perform(const std::string& script, Player& player) {
+  constexpr std::string_view kProbe = "> probe ";
   std::string out;
   std::istringstream lines(script);
   for (std::string line; std::getline(lines, line);) {
     const bool command = line.rfind("> ", 0) == 0;
     if (command || line.empty() || line[0] == '#') out += line + "\n";
-    if (command) out += player.play(line.substr(2));
+    if (line.starts_with(kProbe)) {
+      expect_probe(player, line.substr(kProbe.size()));
+    } else if (command) {
+      out += player.play(line.substr(2));
+    }
   }
   return out;
 }
