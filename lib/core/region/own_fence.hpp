@@ -9,7 +9,7 @@
 
 namespace shardbus::core {
 
-// It stays open until every message that took its route has come out, or the route has died. Each
+// It stays open until every message that took its route has come out, or it is abandoned. Each
 // round has a new id, so the answer to an earlier round never closes it.
 class OwnFence {
  public:
@@ -31,7 +31,8 @@ class OwnFence {
     open_ = std::exchange(followed_, false);
     if (open_) ++round_;
   }
-  void on_route_dead() { open_ = false; }
+  // Its route has died, or stays in use after all.
+  void abandon() { open_ = false; }
 
   [[nodiscard]] bool is_open() const { return open_; }
   [[nodiscard]] bool awaits(std::uint64_t answered) const { return open_ && answered == id(); }

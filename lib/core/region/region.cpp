@@ -76,6 +76,7 @@ void Region::on_fence(const PassingFence& fence, Outputs& out) {
     case RegionState::forward:
     case RegionState::frozen:
       if (!takes()) break;
+      if (of_region && fence.target.value == fence.sender) give_way(out);
       // Where the buffer is full, or we wait for a fence ourselves, the sender asks again: an open
       // fence is repeated.
       if (!own_fence_.is_open() && parked() < parked_limit_) return outgoing_.append(fence, out);
@@ -89,12 +90,22 @@ void Region::on_fence(const PassingFence& fence, Outputs& out) {
   out.emplace_back(AnswerFence{fence, fence.target, fence.generation, false});
 }
 
+// A node that has taken the shard back sends our fence round behind its own, so we cannot wait for
+// ours first. The old route is still open, and `go_past` starts again.
+void Region::give_way(Outputs& out) {
+  if (state_ != RegionState::forward || !own_fence_.is_open()) return;
+  const Checked checked(*this);
+  own_fence_.abandon();
+  past_.reset();
+  after_own_fence(out);
+}
+
 // After the answer a node sends straight here, behind what is held. A client's next message may be
 // proxied by a node that still sends through a former owner, and what that one forwards overtakes
 // what is held. A stopping owner holds forwarded messages too, so it can answer at once.
 void Region::answer_fence(const PassingFence& fence, Outputs& out) {
   const bool of_client = fence.sender != fence.origin.value;
-  if (!of_client || held_.messages() == 0 || stopping_) {
+  if (!of_client || (held_.messages() == 0 && !own_fence_.is_open()) || stopping_) {
     out.emplace_back(AnswerFence{fence, self_, generation_, false});
     return;
   }
@@ -572,7 +583,7 @@ void Region::on_dead(NodeKey node, Outputs& out) {
   if (past_.has_value() && past_->owner == node) past_ = TableEntry{};
   if (own_fence_.goes_through(node)) {
     rare_.hit(Mark::own_fence_path_died);
-    own_fence_.on_route_dead();
+    own_fence_.abandon();
     after_own_fence(out);
   }
   plan_.on_dead(node);

@@ -162,6 +162,7 @@ class Region {
   void take_back(Generation generation, Outputs& out);
   void lose_outgoing(Outputs& out);
   void lose_incoming(Outputs& out);
+  void give_way(Outputs& out);
   void after_own_fence(Outputs& out);
 
   // --- where a message or fence goes in each state ---

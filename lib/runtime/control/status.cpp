@@ -110,6 +110,16 @@ const std::vector<HostedType>& ControlPlane::known_types() const {
   return parts_->known.types();
 }
 
+bool ControlPlane::knows_cluster() const {
+  const auto has_table = [](const auto& peer) { return peer.second.table != TableVersion{}; };
+  return parts_->roster.in_set() && (table().version != TableVersion{} ||
+                                     std::ranges::none_of(parts_->directory.digests(), has_table));
+}
+
+Standing ControlPlane::standing() const {
+  return parts_->departure.standing();
+}
+
 std::vector<std::string> ControlPlane::only_here() const {
   return parts_->departure.only_here();
 }
@@ -132,6 +142,19 @@ bool ControlPlane::member_lacks(std::string_view feature) const {
     const Digest* heard = parts_->directory.digest_of(member.node.key);
     return heard != nullptr && std::ranges::count(heard->traits.features, feature) == 0;
   });
+}
+
+QueueSupport ControlPlane::queue_support() const {
+  QueueCensus census;
+  census.add(parts_->context.config.traits.features);
+  if (census.support() == QueueSupport::older_member || !parts_->roster.in_set())
+    return QueueSupport::unknown;
+  for (const Member& member : members().members) {
+    if (member.node.key == parts_->context.self || member.state >= MemberState::down) continue;
+    const Digest* const heard = parts_->directory.digest_of(member.node.key);
+    heard == nullptr ? census.add_unheard() : census.add(heard->traits.features);
+  }
+  return census.support();
 }
 
 coordinator::AutopilotStatus ControlPlane::autopilot() const {

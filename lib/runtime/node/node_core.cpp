@@ -34,7 +34,7 @@ constexpr std::size_t kDescriptorsToStart = 40;
 // Says where a port came from that nobody wrote down.
 Status with_origin(Status failed, const std::string& endpoint, unsigned offset,
                    const std::string& option) {
-  if (failed.text() != endpoint) return failed;
+  if (failed.code() != Errc::address_in_use) return failed;
   return {failed.code(), endpoint + ", which is the port of `listen` plus " +
                              std::to_string(offset) + "; `" + option + "` sets another one"};
 }
@@ -95,7 +95,8 @@ Status NodeCore::bind(std::string& front, std::string& peer, std::string& gossip
   gossip = local->gossip;
   auto link = Link::open(context_, {front, peer, options_.placement, options_.unix_sockets,
                                     access_.guard(), log_sink(), options_.run_on_caller});
-  if (!link && link.error().text() == front) {  // taken
+  if (!link && link.error().cause() == Link::kCauseFront) {
+    if (link.error().code() != Errc::address_in_use) return link.error().with_cause({});
     return Status{link.error().code(), front + "; `listen` sets another address"};
   }
   if (!link && options_.peer_listen.empty()) {
@@ -224,6 +225,7 @@ NodeTraits NodeCore::traits() const {
   traits.features = features_of(options_.partitioners, options_.allocation_strategies);
   if (options_.autopilot.mode != AutopilotMode::off)
     traits.features.emplace_back(kAutopilotFeature);
+  traits.features.push_back(enqueue_feature(store_.get(), options_.proxy, info_.name));
   return traits;
 }
 
@@ -440,6 +442,8 @@ Status NodeCore::answer_with(Answering how, const ReplyAddress& to, const ReplyV
     const std::string text = Status(reply.error, std::string(reply.text)).message();
     return answer_with(how, to, {Errc::handler_failed, text, {}});
   }
+  // The cause of an error that a handler passes on describes another call.
+  if (!reply.cause().empty()) return answer_with(how, to, {reply.error, reply.text, {}});
   if (link_->try_run([&](DataPlane& plane) { (plane.*how)(to, reply); })) return {};
   link_->run([how, to, error = reply.error, text = std::string(reply.text),
               payload = std::string(reply.payload)](DataPlane& plane) {
@@ -502,9 +506,19 @@ std::thread NodeCore::leave_async(milliseconds deadline, UniqueFunction<void(Sta
 }
 
 Status NodeCore::leave_by(Time deadline) {
-  GracefulStop leave({*link_, *control_, log_, senders_, stopped_}, deadline, before_leave_);
-  if (!stopped()) leave.run();
-  return halt(&leave);
+  bool done = stopped();
+  if (!done) link_->slice_inbox();
+  while (!done && !stopped()) {
+    link_->run_and_wait([&](DataPlane& plane) {
+      if (stopped()) return;
+      const GracefulStop::Progress progress = graceful_.step(plane, deadline);
+      if (std::exchange(stage_, progress.stage) != progress.stage) control_->leave(progress.stage);
+      senders_ = progress.senders;
+      done = progress.done;
+    });
+    if (!done) std::this_thread::sleep_for(GracefulStop::kStepInterval);
+  }
+  return halt(&graceful_);
 }
 
 void NodeCore::stop() {
@@ -517,7 +531,9 @@ void NodeCore::stop() {
 
 Status NodeCore::halt(const GracefulStop* leave) {
   const std::lock_guard lock(halting_);  // who comes second waits for the end, too
-  if (remembered_ != nullptr && control_ != nullptr) (void)flush(milliseconds(500));
+  // A graceful stop has waited for its store already.
+  if (leave == nullptr && remembered_ != nullptr && control_ != nullptr)
+    (void)flush(milliseconds(500));
   if (stopped_.exchange(true)) return halted_;
   readiness_.close();
   if (control_ != nullptr) control_->stop();

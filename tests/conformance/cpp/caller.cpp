@@ -76,6 +76,14 @@ void Caller::start_ask(const Json& command) {
       });
 }
 
+void Caller::start_enqueue(const Json& command) {
+  const Dynamic payload = payload_of(command);
+  entity(command).enqueue(command.at("method").get<std::string>(), payload.value(), timeout_of(command),
+      [command](const shardbus::Result<void>& stored) {
+        write_result(command, stored ? Json{{"value", "c0"}} : result_of(stored.error()));
+      });
+}
+
 Json Caller::tell(const Json& command) {
   const shardbus::EntityRef target = entity(command);
   const Dynamic payload = payload_of(command);
@@ -120,6 +128,22 @@ Json Caller::load(const Json& command) {
   window->drain().check();
   const std::chrono::duration<double> elapsed = std::chrono::steady_clock::now() - began;
   return {{"seconds", elapsed.count()}};
+}
+
+Json Caller::read(const Json& command) {
+  const std::string name = command.at("name");
+  if (command.at("action") == "next") {
+    const shardbus::Result<Record> record = watches_.get(name)->next();
+    if (!record) return result_of(record.error());
+    const Json item = {record->total, record->at.time_since_epoch().count()};
+    return {{"items", Json::array({item})}};
+  }
+  if (command.at("action") == "watch") {
+    watches_.put(name, entity(command).watch<Record>(command.at("method").get<std::string>(), 100));
+  } else {
+    watches_.take(name)->close();
+  }
+  return Json::object();
 }
 
 shardbus::EntityRef Caller::entity(const Json& command, const std::string& id_suffix) {

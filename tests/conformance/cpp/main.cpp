@@ -22,7 +22,7 @@ class Runner {
   // A client keeps the order of one thread's messages only, so all asks and tells start on the
   // calling thread. Other commands get their own.
   void start(Json command) {
-    if (command.at("do") == "ask" || command.at("do") == "tell") return perform(command);
+    if (command.at("do") == "ask" || command.at("do") == "enqueue" || command.at("do") == "tell") return perform(command);
     std::thread([this, own = std::move(command)] { perform(own); }).detach();
   }
 
@@ -30,6 +30,7 @@ class Runner {
   void perform(const Json& command) {
     try {
       if (command.at("do") == "ask") return caller_.start_ask(command);
+      if (command.at("do") == "enqueue") return caller_.start_enqueue(command);
       write_result(command, wait_for(command));
     } catch (const shardbus::ResultError& error) {
       write_result(command, result_of(error.status()));
@@ -45,6 +46,7 @@ class Runner {
     if (action == "tell") return caller_.tell(command);
     if (action == "flush") return caller_.flush(command);
     if (action == "load") return caller_.load(command);
+    if (action == "read") return caller_.read(command);
     if (action == "host") return host_.host(command);
     if (action == "stop") return host_.stop(command);
     if (action != "open") throw std::invalid_argument("the C++ runner has no command " + action);
