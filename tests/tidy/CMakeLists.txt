@@ -8,7 +8,7 @@ if(SHARDBUS_SANITIZER)
 endif()
 
 # These are too short for BUSY, with which they would hold a slot while they wait for a core.
-foreach(rule IN ITEMS layers sizes format places errors error_texts peers)
+foreach(rule IN ITEMS layers sizes format places errors error_texts peers probes)
   shardbus_command_test(tidy ${rule} COMMAND ${SHARDBUS_PYTHON} check_${rule}.py)
 endforeach()
 foreach(rule IN ITEMS python headers clang_tidy)

@@ -4,6 +4,7 @@ import check_error_texts
 import check_errors
 import check_layers
 import check_peers
+import check_probes
 import pytest
 from common import ROOT, blank_out
 from cpp_functions import functions
@@ -146,3 +147,10 @@ def test_numbers_of_peers():
 def test_a_cycle_in_the_layer_table_is_reported():
     assert not list(check_layers.check_order({"a": "", "b": "a"}))
     assert list(check_layers.check_order({"a": "b", "b": "a"}))
+
+
+def test_a_comment_claims_no_probe():
+    probes = "".join(f'SHARDBUS_MARK({name}, "when")\n' for name in ("a", "b", "c", "d"))
+    transcript = "> probe a\n# > probe c\n"
+    source = "EXPECT_TRUE(marks.has(Mark::b));  // Mark::d\n"
+    assert check_probes.unclaimed(probes, [transcript], [source]) == ["c", "d"]

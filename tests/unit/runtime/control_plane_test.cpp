@@ -369,6 +369,7 @@ TEST_F(AloneTest, TheOnlyMemberLeavesAtOnce) {
   const auto outputs = settle();
   ASSERT_FALSE(outputs.empty());
   EXPECT_TRUE(std::holds_alternative<LeaveDone>(outputs.back()));
+  EXPECT_TRUE(plane_.marks().has(Mark::last_leaves));
 }
 
 TEST_F(AloneTest, RepublishesEveryInterval) {

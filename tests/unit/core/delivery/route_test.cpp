@@ -98,6 +98,7 @@ TEST_F(RouteTest, Rule16OlderAnswerFencesAgainFromTheAnswerer) {
   expect(route_.on_fence_ok(first, kC, gen(3)), false, false);  // of the first fence
   expect(route_.on_fence_ok(route_.fence_id(), kC, gen(3)), true, false);
   expect_open(kC, 3);
+  EXPECT_TRUE(route_.marks().has(Mark::fence_answer_older));
 }
 
 TEST_F(RouteTest, Rule16OlderAnswerOfTheSameNodeWaitsForTheTimer) {
@@ -116,6 +117,7 @@ TEST_F(RouteTest, Rule16OtherIdsAreIgnored) {
   expect(route_.on_fence_ok(route_.fence_id() + 1, kB, gen(2)), false, false);
   expect(route_.on_path_lost(route_.fence_id() + 1), false, false);
   EXPECT_FALSE(route_.may_send());
+  EXPECT_TRUE(route_.marks().has(Mark::fence_answer_other));
 }
 
 TEST_F(RouteTest, Rule17NewerEntryDuringAHoldFencesAnewTheSameWay) {
@@ -126,6 +128,7 @@ TEST_F(RouteTest, Rule17NewerEntryDuringAHoldFencesAnewTheSameWay) {
   EXPECT_NE(route_.fence_id(), first);
   EXPECT_EQ(route_.via(), kA);
   EXPECT_EQ(route_.owner(), kC);
+  EXPECT_TRUE(route_.marks().has(Mark::route_fenced_again));
 }
 
 TEST_F(RouteTest, Rule17AlsoWhenTheOwnerIsTheOldWayAgain) {
@@ -175,6 +178,7 @@ TEST_F(RouteTest, DeadTargetOfAFenceIsNotFollowed) {
   EXPECT_FALSE(route_.may_send());
   expect(route_.on_entry(entry(kC, 3)), true, false);
   expect_open(kC, 3);
+  EXPECT_TRUE(route_.marks().has(Mark::fence_owner_dead));
 }
 
 TEST_F(RouteTest, Rule18LinkResetSendsTheSameFence) {
@@ -185,6 +189,7 @@ TEST_F(RouteTest, Rule18LinkResetSendsTheSameFence) {
   expect(route_.on_link_reset(kB), false, false);
   expect(route_.on_link_reset(kA), false, true);
   EXPECT_EQ(route_.fence_id(), id);
+  EXPECT_TRUE(route_.marks().has(Mark::fence_repeated));
 }
 
 TEST_F(RouteTest, StartViaFencesTheFirstEntry) {
@@ -252,6 +257,7 @@ TEST_F(RouteTest, AnOwnerThatDiesBeforeTheMoveLeavesTheOldOne) {
   EXPECT_FALSE(route_.may_send()) << "the coordinator of that time may still know better";
   expect(route_.on_entry(entry(kC, 2), Term{2}), true, false);
   expect_open(kC, 2);
+  EXPECT_TRUE(route_.marks().has(Mark::unpublished_owner_died));
 }
 
 TEST_F(RouteTest, WayLostOpensTheWayFromThere) {

@@ -157,6 +157,27 @@ TEST_F(InterruptedMove, ANewerOwnerInTheTableEndsAPartialTransfer) {
   EXPECT_TRUE(reached(Mark::incoming_abandoned));
 }
 
+TEST_F(InterruptedMove, FreezingATransferFromADeadNodeEndsItsMessagesAndFreesSenders) {
+  start_receiving();
+  region_.on_dead(kPeer, out_);
+  region_.freeze(gen(2), out_);
+  region_.on_fence(fence_for(kThird, 3), out_);
+  EXPECT_EQ(happened(), "unknown_outcome streamed, stale_owner direct, not owned 2, go to n3");
+  EXPECT_TRUE(reached(Mark::frozen_source_dead));
+  EXPECT_TRUE(reached(Mark::fence_at_nobody));
+}
+
+TEST_F(InterruptedMove, ABufferedMessageExpiresAtItsDeadline) {
+  const Time deadline = Time{} + std::chrono::seconds(1);
+  region_.prepare(gen(2), kPeer, out_);
+  region_.park({kSender.value, gen(2), "urgent", deadline, {}, 0}, out_);
+  region_.park(message("patient", 2), out_);
+  region_.expire(deadline, out_);
+  receive_empty(kPeer, 2);
+  EXPECT_EQ(happened(), "expired urgent, deliver patient, ack to n2, owned 2");
+  EXPECT_TRUE(reached(Mark::held_expired));
+}
+
 TEST_F(InterruptedMove, ALateRehomeGivesNoOwnership) {
   start_forwarding();
   region_.rehome(gen(1), {}, out_);

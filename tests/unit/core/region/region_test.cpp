@@ -176,6 +176,7 @@ TEST_F(ClientFence, IsAnsweredOnceAfterWhatIsHeld) {
   EXPECT_EQ(happened(), Words{});
   own_fence_returns();
   EXPECT_EQ(happened(), (Words{"delivered", "answered"}));
+  EXPECT_TRUE(east_.marks().has(Mark::client_fence_waits));
 }
 
 TEST_F(ClientFence, IsAnsweredThroughEachNodeThatItCameBy) {

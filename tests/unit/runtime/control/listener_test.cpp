@@ -222,6 +222,38 @@ TEST_F(ListenerTest, AJoinerThatIsBeingRemovedHasToComeAgain) {
   plane_.on_message(now_, joiner_.key, asks);
   look();
   EXPECT_EQ(refused(), Errc::stale_incarnation);
+  EXPECT_TRUE(plane_.marks().has(Mark::join_while_removed));
+}
+
+TEST_F(ListenerTest, AJoinerThatIsRefusedAsStaleEndsItsIncarnation) {
+  plane_.on_message(now_, first_.key,
+                    JoinRefused{static_cast<std::uint16_t>(Errc::stale_incarnation), "over"});
+  look();
+  EXPECT_TRUE(downed_);
+  EXPECT_TRUE(plane_.marks().has(Mark::join_stale));
+}
+
+TEST_F(ListenerTest, ACommandOfAnOlderTermDoesNotReachTheRegion) {
+  hear(first_, 2, 5, three_, false, true);
+  const auto rehome_in = [&](std::uint64_t term) {
+    plane_.on_message(now_, first_.key,
+                      RehomeShard{{"cart", ShardId{0}}, 4, {Term{term}, first_.key, 1}, {}});
+    return plane_.take_outputs();
+  };
+  const auto tells_region = testing::Contains(testing::VariantWith<TellRegion>(testing::_));
+  EXPECT_THAT(rehome_in(1), testing::Not(tells_region));
+  EXPECT_TRUE(plane_.marks().has(Mark::old_command_refused));
+  EXPECT_THAT(rehome_in(2), tells_region);
+}
+
+TEST_F(ListenerTest, TheSetOfAReplacedIncarnationIsNotAdopted) {
+  hear(first_, 1, 5, three_, false, true);
+  const MemberSet before = plane_.members();
+  const NodeInfo replaced = info("a", 4, "a");
+  hear(replaced, 2, 6, {replaced, second_}, false, true);
+  EXPECT_EQ(plane_.members(), before);
+  EXPECT_FALSE(downed_);
+  EXPECT_TRUE(plane_.marks().has(Mark::old_incarnation_refused));
 }
 
 // Found by the simulator: a control loop that comes late hears of all of it at once, and the table

@@ -19,6 +19,24 @@ TEST_F(LinksTest, AStrangerThatWasLetGoMayComeAgain) {
   EXPECT_EQ(outcome.error, Errc::ok);
 }
 
+TEST_F(LinksTest, ASilentLinkEndsItsAsksAndServesAgainInANewSession) {
+  connect();
+  b_owns();
+  Outcome lost;
+  ask_a(lost, "say", 1h);
+  later(4 * DataConfig{}.ping_interval);
+  pass(a_);
+  EXPECT_EQ(lost.error, Errc::unknown_outcome);
+  EXPECT_TRUE(a_.plane->inspect().marks().has(Mark::link_silent));
+  a_.wire.link.clear();
+  connect();
+  Outcome next;
+  ask_a(next);
+  exchange();
+  EXPECT_EQ(next.payload, "hello");
+  EXPECT_EQ(lost.times, 1);
+}
+
 TEST_F(LinksTest, ALinkForOneAnswerGoesByItself) {
   pass(a_, [&] { a_.plane->cluster().reach(info_of(3)); });
   EXPECT_TRUE(a_.plane->links().knows(key_of(3)));

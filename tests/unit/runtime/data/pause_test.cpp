@@ -23,6 +23,7 @@ TEST_F(PauseTest, NothingIsHandledBeforeAPauseIsJudged) {
   pass(a_);
   EXPECT_EQ(outcome.error, Errc::ok);
   EXPECT_EQ(outcome.payload, "hello");
+  EXPECT_TRUE(a_.plane->inspect().marks().has(Mark::pass_held));
 }
 
 TEST_F(PauseTest, WhatComesAfterAPauseInTheMidstOfAPassWaitsForTheJudgement) {

@@ -49,6 +49,7 @@ TEST_F(PeerDoorTest, AnOlderIncarnationIsRefused) {
   EXPECT_EQ(greet(2, incarnation(4)), wire::Kind::reject);
   EXPECT_EQ(greet(3, incarnation(5)), wire::Kind::welcome);
   EXPECT_EQ(greet(4, incarnation(6)), wire::Kind::welcome);
+  EXPECT_TRUE(node_.plane->inspect().marks().has(Mark::session_over));
 }
 
 // Told to try again, `shardbusctl` with the wrong port did so until its time was up.
@@ -81,6 +82,7 @@ TEST_F(PeerDoorTest, AHelloForAnotherIncarnationEndsNothing) {
   node_.wire.peer.clear();
   pass(node_, [&] { node_.plane->peers().on_frame(1, frame); });
   EXPECT_TRUE(node_.wire.peer.empty());
+  EXPECT_TRUE(node_.plane->inspect().marks().has(Mark::session_wrong_node));
 }
 
 // A node that was refused and went away made every later leave take its full time.

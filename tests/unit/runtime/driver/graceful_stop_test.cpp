@@ -237,6 +237,7 @@ TEST_F(GracefulStopTest, AnOlderNodeThatNeverSaysGoodbyeIsGivenUp) {
   later(3s);
   pass(b_, [&] { older.tick(); });
   EXPECT_FALSE(parts.links.knows(key_of(1)));
+  EXPECT_TRUE(b_.plane->inspect().marks().has(Mark::goodbye_overdue));
 }
 
 }  // namespace
