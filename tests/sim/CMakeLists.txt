@@ -78,6 +78,9 @@ shardbus_seeds(minority_hears_majority --seed 7712516133 --seeds 1)
 # In this one a member has missed the admission of the only other survivor.
 shardbus_seeds(survivor_unknown --durable --splits --seed 5184 --seeds 1)
 
+# In this one a node is removed during its stop, and its next owners have died.
+shardbus_seeds(removed_while_stopping --seed 101371458 --seeds 1)
+
 # In these an older worker changes nodes while the canary is away, which is no rollback.
 shardbus_seeds(canary_behind_leave --versions --seed 14771555692 --seeds 1)
 shardbus_seeds(canary_behind_spread --versions --seed 14771555834 --seeds 1)

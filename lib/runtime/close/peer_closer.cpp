@@ -46,7 +46,6 @@ bool PeerCloser::any_removed() const {
 bool PeerCloser::drain(bool left) {
   bool all = true;
   for (const NodeKey node : links_.members()) {
-    if (left && !links_.is_ready(node)) continue;
     if (!has_feature(node)) {
       all &= left ? older_.has_finished(node) : links_.is_ready(node);
       continue;

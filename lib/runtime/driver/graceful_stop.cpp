@@ -37,6 +37,13 @@ bool buffers_messages(DataParts& parts) {
          });
 }
 
+// A node that has left hears of no deaths, so its links are its only failure detector.
+void give_up_broken_links(DataParts& parts) {
+  for (const NodeKey node : parts.links.members()) {
+    if (!parts.links.is_ready(node)) parts.topology.on_death(node);
+  }
+}
+
 std::string unread_replies(const Sessions& sessions) {
   for (const auto& [number, session] : sessions.all()) {
     if (!sessions.has_unread(*session)) continue;
@@ -120,6 +127,7 @@ std::string_view GracefulStop::close(DataPlane& plane) {
     parts.watchers.close();
     plane.cluster().give_up_states();
   }
+  if (parts.standing.left) give_up_broken_links(parts);
   if (const std::string_view work = finish_work(plane); !work.empty()) return work;
   // If all other members have gone, nobody is left to announce the removal.
   const bool left = parts.standing.left || parts.links.members().empty();
