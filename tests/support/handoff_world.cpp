@@ -95,7 +95,7 @@ void World::violate(const std::string& what) {
   if (violation_.empty()) violation_ = what;
 }
 
-// Guarantee 1.
+// A shard has at most one owner.
 void World::check_owners() {
   const auto owners = std::count_if(nodes_.begin(), nodes_.end(), [](const auto& entry) {
     return entry.second.alive && entry.second.region.owns();

@@ -1,5 +1,5 @@
 // The allocation table and the messages that move a shard.
-// The states and rules are in lib/wire/PROTOCOL.md "Handoff".
+// The states and rules are in lib/wire/NODES.md "Handoff".
 #pragma once
 
 #include <cstdint>

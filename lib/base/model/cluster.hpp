@@ -42,7 +42,7 @@ struct Member {
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-// Order of versions of the member set (protocols.md section 2, rule 1).
+// Order of versions of the member set (NODES.md "Election", rule 1).
 struct Stamp {
   Term term;
   NodeKey claimant;
@@ -157,7 +157,7 @@ enum class StopStage : std::uint8_t {
   working = 2,  // also the shards that no other node can take
 };
 
-// All that a node claims, published every 200 ms and at once on a change (PROTOCOL.md "Digest").
+// All that a node claims, published every 200 ms and at once on a change (NODES.md "Digest").
 struct Digest {
   std::string cluster;           // name from the configuration
   std::uint64_t cluster_id = 0;  // random, 53 bits; 0 while the node belongs to no cluster yet

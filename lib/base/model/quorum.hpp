@@ -1,4 +1,4 @@
-// How much right to decide a count of agreeing members gives (protocols.md section 2, rules 6, 7).
+// How much right to decide a count of agreeing members gives (NODES.md "Election", rules 6, 7).
 #pragma once
 
 #include <cstdint>

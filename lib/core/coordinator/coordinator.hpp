@@ -1,5 +1,5 @@
-// Decides which node owns which shard while it is told that it may (protocols.md section 1, rules
-// 3, 13, 20 to 24; section 2, rules 8 and 10). It sends commands and publishes what regions
+// Decides which node owns which shard while it is told that it may (NODES.md "Handoff", rules
+// 3, 13, 20 to 24; "Election", rules 8 and 10). It sends commands and publishes what regions
 // confirmed; it never claims for itself the right to decide, and nothing that it wants is true
 // before a region says so.
 #pragma once

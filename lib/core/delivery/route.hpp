@@ -3,7 +3,7 @@
 // Decides: send to the owner, or hold. Invariant: messages of this sender reach the shard in the
 // order sent, across every change of owner. The means is a fence: on a change of route the sender
 // holds what is new, sends a fence along the way its last message took, and goes on straight to the
-// new owner when the fence has come out there (PROTOCOL.md "Handoff", rules 14 to 19).
+// new owner when the fence has come out there (NODES.md "Handoff", rules 14 to 19).
 //
 // The held messages themselves are kept by the caller; this class says when to release them.
 #pragma once

@@ -1,5 +1,5 @@
 // Decides whom this node repeats as coordinator, and whether it may itself decide
-// (protocols.md section 2, rules 1 to 8 and 14).
+// (NODES.md "Election", rules 1 to 8 and 14).
 // It knows nothing of shards, and it learns reachability and the member set from outside.
 #pragma once
 

@@ -1,10 +1,9 @@
-// How long this node may run what it owns of strict types (protocols.md section 2, rules 11 to 14).
+// How long this node may run what it owns of strict types (NODES.md section 12.3, rules 11 to 14).
 //
 // A strict majority of the member set has to have repeated one of this node's digests lately; the
 // age counts from the sending of that digest. Whoever repeats a set without this node repeats no
-// digest of it any more, so one lease after such a set counts, this node has stopped. The rules for
-// single entries (rule 12: what members store of them) are replaced by a simpler one of the
-// coordinator: it gives no strict shard a home while any member has not reported to it.
+// digest of it any more, so one lease after such a set counts, this node has stopped. The
+// coordinator gives no strict shard a home while any member has not reported to it (rule 13).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Holds the versioned member set of one node: adopts newer ones, counts who repeats this one, and
-// for a coordinator makes one change at a time (protocols.md section 2, rules 1, 6 to 9).
+// for a coordinator makes one change at a time (NODES.md "Election", rules 1, 6 to 9).
 // Whether this node may decide is told to it; it never asks.
 #pragma once
 

@@ -90,7 +90,7 @@ void ControlPlane::on_link_lost(Time now, NodeKey node) {
   if (parts_->enter(now)) parts_->liveness.step(failure::LinkLost{node});
 }
 
-// Of a node that already left, a refused connection says nothing (protocols.md A10).
+// Of a node that already left, a refused connection says nothing.
 void ControlPlane::on_proof_of_death(Time now, NodeKey node) {
   if (parts_->enter(now)) parts_->deaths.learn(node, "connection refused");
 }

@@ -1,7 +1,7 @@
 // Inbound sessions from other nodes, over the PEER ROUTER.
 //
 // One session per incarnation of a node: a newer HELLO ends the older session, whose frames are
-// refused from then on (PROTOCOL.md "Handoff", rule 25).
+// refused from then on (NODES.md "Handoff", rule 25).
 #pragma once
 
 #include <cstdint>

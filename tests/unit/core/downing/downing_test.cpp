@@ -1,5 +1,5 @@
 // The quorum predicate, enumerated: joint counting for every set of up to 7 members, and why there
-// is no tie-break (protocols.md A5).
+// is no tie-break (NODES.md "Election", rule 6).
 #include "core/downing/downing.hpp"
 
 #include <gtest/gtest.h>
