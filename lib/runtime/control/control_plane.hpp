@@ -13,6 +13,7 @@
 #include "base/model/allocation.hpp"
 #include "base/model/cluster_side.hpp"
 #include "base/model/keys.hpp"
+#include "base/model/queue_support.hpp"
 #include "base/time.hpp"
 #include "core/coordinator/coordinator.hpp"
 #include "core/downing/downing.hpp"
@@ -20,7 +21,6 @@
 #include "runtime/control/control_outputs.hpp"
 #include "runtime/control/control_status.hpp"
 #include "shardbus/status.hpp"
-#include "base/model/queue_support.hpp"
 
 namespace shardbus::control {
 

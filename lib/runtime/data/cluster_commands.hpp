@@ -63,7 +63,10 @@ class ClusterCommands {
   // Ends a `connect`: of a node that may come again; of one that left in good order; of a dead one.
   void let_go(NodeKey node) { parts_.links.let_go(node); }
   void part_from(NodeKey node) { parts_.topology.on_departing(node); }
-  void bury(NodeKey node) { parts_.topology.on_death(node); parts_.queues.on_death(); }
+  void bury(NodeKey node) {
+    parts_.topology.on_death(node);
+    parts_.queues.on_death();
+  }
 
  private:
   void dismiss_workers(const TypeInfo& type, const std::string& why);

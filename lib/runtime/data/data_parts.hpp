@@ -5,9 +5,9 @@
 #include "runtime/data/front_door.hpp"
 #include "runtime/data/partition_commands.hpp"
 #include "runtime/data/peer_door.hpp"
+#include "runtime/data/queue_host.hpp"
 #include "runtime/data/storage.hpp"
 #include "runtime/watch/watched_entities.hpp"
-#include "runtime/data/queue_host.hpp"
 
 namespace shardbus::runtime {
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/raised.hpp"
+#include "runtime/data/enqueue_intake.hpp"
 #include "shardbus/codec.hpp"
 #include "wire/outgoing.hpp"
-#include "runtime/data/enqueue_intake.hpp"
 
 namespace shardbus::runtime {
 namespace {

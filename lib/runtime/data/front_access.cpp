@@ -4,9 +4,9 @@
 
 #include "runtime/routing/audit_trail.hpp"
 #include "wire/cursor.hpp"
+#include "wire/enqueue_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/watch_codec.hpp"
-#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -44,7 +44,8 @@ std::string query_denial(const access::Rights& rights, std::string_view payload)
   return (named && in.ok()) || rights.admin ? "" : "may not query without naming a type";
 }
 
-// Empty if the rights allow the message. Watches, queries and stored tells name their subject in the payload.
+// Empty if the rights allow the message. Watches, queries and stored tells name their subject in
+// the payload.
 std::string denial(const access::Rights& rights, const wire::Message& message) {
   if (message.type == access::kNodeType &&
       (message.method == "query" || message.method == "stored_ids"))

@@ -1,8 +1,8 @@
 #include "runtime/data/withdrawals.hpp"
 
 #include "base/raised.hpp"
-#include "wire/outgoing.hpp"
 #include "wire/enqueue_codec.hpp"
+#include "wire/outgoing.hpp"
 
 namespace shardbus::runtime {
 
@@ -62,7 +62,8 @@ void Withdrawals::flush_all() {
     wire::encode(payload, wire::CancelledAsks{context_.self(), std::move(slots)});
     wire::Message tell = wire::message_of(
         {target.first, target.second, wire::kCancelMethod, payload}, wire::Kind::tell);
-    (void)(tell.type == wire::kEnqueue ? router_.submit_to_queue(tell, 0, kNever) : router_.submit_tell(tell));
+    (void)(tell.type == wire::kEnqueue ? router_.submit_to_queue(tell, 0, kNever)
+                                       : router_.submit_tell(tell));
   }
 }
 

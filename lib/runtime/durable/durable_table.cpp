@@ -36,7 +36,8 @@ void DurableTable::trace_commit(DurableShard& shard, const TraceSpan& message) {
 }
 
 Mail& DurableTable::mail(Record& record) {
-  if (record.mail == nullptr) record.mail = std::make_unique<Mail>(record.shard.has_queues() ? enqueued_ : outbox_);
+  if (record.mail == nullptr)
+    record.mail = std::make_unique<Mail>(record.shard.has_queues() ? enqueued_ : outbox_);
   return *record.mail;
 }
 

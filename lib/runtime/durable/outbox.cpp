@@ -179,8 +179,7 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
     if (at->first > (enqueued ? lane->last_sendable : lane->sender.mail->committed_sequence)) break;
     const store::OutboxMessage message = (at++)->second;
     if (!enqueued && message.created_ms < oldest) {
-      give_up(lane, message.sequence, Errc::timeout,
-              kNotAcknowledged);
+      give_up(lane, message.sequence, Errc::timeout, kNotAcknowledged);
       continue;
     }
     const wire::Headers stored = wire::parse_headers(message.headers);

@@ -6,9 +6,9 @@
 #include <functional>
 #include <map>
 
+#include "runtime/durable/queue_gate.hpp"
 #include "runtime/durable/receiver_windows.hpp"
 #include "runtime/durable/store_link.hpp"
-#include "runtime/durable/queue_gate.hpp"
 
 namespace shardbus::runtime {
 

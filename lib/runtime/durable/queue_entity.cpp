@@ -8,6 +8,7 @@ namespace {
 
 class QueueEntity final : public Entity {
  public:
+  bool save(std::string& /*state*/) override { return false; }
   void handle(Delivery& delivery) override {
     HandlerEnvironment& turn = *HandlerScope::current();
     const auto target = wire::parse_queue_target(turn.message->headers);

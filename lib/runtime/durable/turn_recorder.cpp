@@ -143,7 +143,7 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
   if (!changes.tells.empty()) {
     if (record.shard.has_queues()) return refuse_if_full(parts_.outbox.gate(), record, result);
     if (!parts_.outbox.has_room(record, drains))
-    return OwnedReply{Errc::overloaded, "the outbox is full; wait for its receivers to catch up"};
+      return OwnedReply{Errc::overloaded, "the outbox is full; wait for its receivers to catch up"};
   }
   return convert_view(result.changes);
 }

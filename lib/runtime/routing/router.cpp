@@ -6,9 +6,9 @@
 #include "base/raised.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/routing/audit_trail.hpp"
+#include "wire/enqueue_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/watch_codec.hpp"
-#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -363,7 +363,8 @@ void Router::on_moved(const wire::Moved& moved) {
 Errc Router::submit_to_queue(wire::Message& message, std::uint64_t slot, Time deadline) {
   Type* const type = shards_.find_type(message.type);
   if (type == nullptr) return held_.wait_for_type(message, slot, deadline, 0);
-  return route(*type, type->shards[type->info->shard_of(message.id).value], message, slot, deadline);
+  return route(*type, type->shards[type->info->shard_of(message.id).value], message, slot,
+               deadline);
 }
 
 Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
