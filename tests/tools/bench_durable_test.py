@@ -46,6 +46,15 @@ def test_a_run(database, url, users_data, flags, baseline):
 
 
 @pytest.mark.full
+def test_a_run_with_stored_tells(database, url, users_data):
+    run = ctl_json("bench", "durable", "--store", url, "--seconds=0.1", "--no-baseline",
+                   "--enqueue")
+    assert run["stored"] == run["acknowledged"] and run["enqueue_ratio"] > 0
+    assert run["enqueues_per_s"] >= run["enqueues_applied_per_s"] > 0
+    assert contents(database, url) == users_data
+
+
+@pytest.mark.full
 def test_a_database_that_drops_updates_fails_the_run(database):
     url = database.new_database()
     with Daemon("--store", url) as daemon:

@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "ctl/bench/bench.hpp"
 #include "ctl/bench/daemons.hpp"
@@ -27,6 +28,7 @@ struct DurableOptions {
   bool hot_key = false;
   bool no_baseline = false;
   bool keep = false;
+  bool enqueue = false;
 
   [[nodiscard]] bool sqlite() const { return url.starts_with("sqlite:"); }
   // SQLite has one writer at a time.
@@ -36,7 +38,8 @@ struct DurableOptions {
 };
 
 struct DurableRun {
-  WriteTimes ours, baseline;
+  WriteTimes ours, baseline, enqueued;
+  std::chrono::duration<double> until_applied{};  // of the enqueued ones
   std::chrono::duration<double, std::micro> cpu{};
   std::uint64_t resident = 0, commits = 0, errors = 0;
   shardbus::Status first_error;
@@ -77,17 +80,30 @@ class DataRemoval {
   bool keep_;
 };
 
-std::uint64_t commits_of(const Daemons& daemons) {
-  std::uint64_t commits = 0;
+std::uint64_t counter_sum(const Daemons& daemons, const char* name) {
+  std::uint64_t sum = 0;
   for (const std::string& address : daemons.addresses()) {
     const Globals globals{{address}};
-    commits += Session(globals)
-                   .ask_node("", "status", nullptr)
-                   .at("counters")
-                   .at("commits")
-                   .get<std::uint64_t>();
+    sum += Session(globals)
+               .ask_node("", "status", nullptr)
+               .at("counters")
+               .value(name, std::uint64_t{0});
   }
-  return commits;
+  return sum;
+}
+
+// Ends with empty queues, so that their delivery does not slow the next turn.
+void enqueue_turn(const DurableOptions& options, std::chrono::nanoseconds turn,
+                  const Daemons& daemons, CounterLoad& load, DurableRun& run) {
+  const auto began = WriteTimes::Clock::now();
+  load.enqueue_for(turn, options.in_flight, run.enqueued);
+  while (counter_sum(daemons, "enqueued_messages") > 0 && load.errors() == 0) {
+    fail_if_interrupted();
+    if (WriteTimes::Clock::now() > began + turn + std::chrono::minutes(5))
+      fail(Exit::not_met, "the stored tells were not delivered within 5 minutes");
+    std::this_thread::sleep_for(milliseconds(10));
+  }
+  run.until_applied += WriteTimes::Clock::now() - began;
 }
 
 // The two sides take turns, so that a change in the speed of the disk affects them alike.
@@ -100,16 +116,20 @@ DurableRun take_turns(const DurableOptions& options, BenchDatabase& database,
   load.write_for(turn / 4, options.in_flight, warm_up);
   fail_if_interrupted();
   if (!options.no_baseline) database.run_baseline(turn / 4, warm_up);
+  if (DurableRun unused; options.enqueue)  // the first use spreads the queues over the nodes
+    enqueue_turn(options, std::chrono::seconds(options.nodes > 1 ? 2 : 0) + turn / 4, daemons, load,
+                 unused);
   DurableRun run;
-  const std::uint64_t commits = commits_of(daemons);
   for (int i = 0; i < kTurns && load.errors() == 0; ++i) {
     if (!options.no_baseline) database.run_baseline(turn, run.baseline);
+    if (options.enqueue) enqueue_turn(options, turn, daemons, load, run);
+    const std::uint64_t commits = counter_sum(daemons, "commits");
     const auto cpu = daemons.cpu_time();
     load.write_for(turn, options.in_flight, run.ours);
     fail_if_interrupted();
     run.cpu += daemons.cpu_time() - cpu;
+    run.commits += counter_sum(daemons, "commits") - commits;
   }
-  run.commits = commits_of(daemons) - commits;
   run.resident = daemons.resident_bytes();
   run.errors = load.errors();
   run.first_error = load.first_error();
@@ -177,6 +197,15 @@ Json durable_figures(const DurableOptions& options, const std::string& cluster,
           {"duplicates", run.audit.duplicates}};
 }
 
+Json enqueue_figures(const DurableRun& run) {
+  return {
+      {"enqueues_per_s", std::llround(run.enqueued.per_s())},
+      {"enqueue_p50_us", std::llround(run.enqueued.us(0.5))},
+      {"enqueue_p99_us", std::llround(run.enqueued.us(0.99))},
+      {"enqueues_applied_per_s", std::llround(run.enqueued.writes() / run.until_applied.count())},
+      {"enqueue_ratio", rounded(run.enqueued.per_s() / run.ours.per_s(), 100)}};
+}
+
 void run_durable(const Globals& globals, DurableOptions options) {
   if (const auto valid = shardbus::check_store_url(options.url); !valid) fail(valid);
   if (std::isnan(options.seconds)) fail(Exit::usage, "--seconds: use a number from 0.1 to 3600");
@@ -187,7 +216,9 @@ void run_durable(const Globals& globals, DurableOptions options) {
   std::random_device entropy;
   const std::string cluster = "bench_" + std::to_string(entropy()) + std::to_string(entropy());
   const DurableRun run = measure_durable(globals, options, cluster);
-  print(globals, durable_figures(options, cluster, run), &render_figures);
+  Json figures = durable_figures(options, cluster, run);
+  if (options.enqueue && run.errors == 0) figures.update(enqueue_figures(run));
+  print(globals, figures, &render_figures);
   if (run.audit.lost + run.audit.duplicates > 0)
     fail(Exit::not_met, "the stored totals differ from the acknowledged ones");
   if (run.errors > 0) fail(Exit::not_met, "writes failed, first with " + run.first_error.message());
@@ -231,6 +262,8 @@ void add_durable(CLI::App& bench, const Globals& globals) {
       ->excludes("--entities");
   command.add_flag("--no-baseline", options->no_baseline)->description("Measure shardbus alone.");
   command.add_flag("--keep", options->keep)->description("Leave the counters in the store.");
+  command.add_flag("--enqueue", options->enqueue)
+      ->description("Also measure stored tells, beside the asks.");
   command.callback([&globals, options, &command] {
     refuse_node(command);
     run_durable(globals, *options);

@@ -22,6 +22,13 @@ void CounterLoad::write_for(std::chrono::nanoseconds duration, std::uint32_t in_
   times.wall += WriteTimes::Clock::now() - start;
 }
 
+void CounterLoad::enqueue_for(std::chrono::nanoseconds duration, std::uint32_t in_flight,
+                              WriteTimes& times) {
+  enqueues_ = true;
+  write_for(duration, in_flight, times);
+  enqueues_ = false;
+}
+
 void CounterLoad::run(std::uint32_t in_flight) {
   for (std::uint32_t i = 0; i < in_flight; ++i)
     send_next(std::unique_lock(mutex_), WriteTimes::Clock::now());
@@ -49,9 +56,10 @@ void CounterLoad::send_next(std::unique_lock<std::mutex> lock, Time now) {
   if (operation_ids_)
     counter =
         counter.with_operation({reinterpret_cast<const char*>(operation.data()), sizeof operation});
-  counter.messenger()->ask(
-      {counter.type(), counter.id(), "add", kAddOne}, std::chrono::seconds(30),
-      [this, key, now](const shardbus::ReplyView& reply) { on_reply(key, now, reply); });
+  const auto via =
+      enqueues_ ? shardbus::detail::enqueuing(counter.messenger()) : counter.messenger();
+  via->ask({counter.type(), counter.id(), "add", kAddOne}, std::chrono::seconds(30),
+           [this, key, now](const shardbus::ReplyView& reply) { on_reply(key, now, reply); });
 }
 
 void CounterLoad::on_reply(std::uint32_t key, Time sent, const shardbus::ReplyView& reply) {

@@ -26,6 +26,8 @@ class CounterLoad {
   void write_each_once();
   // To counters chosen uniformly at random.
   void write_for(std::chrono::nanoseconds duration, std::uint32_t in_flight, WriteTimes& times);
+  // The same with stored tells, which may not have been applied when this returns.
+  void enqueue_for(std::chrono::nanoseconds duration, std::uint32_t in_flight, WriteTimes& times);
 
   [[nodiscard]] const std::vector<CounterAccount>& accounts() const { return accounts_; }
   [[nodiscard]] std::uint64_t errors() const { return errors_; }
@@ -39,6 +41,7 @@ class CounterLoad {
   void on_reply(std::uint32_t key, Time sent, const shardbus::ReplyView& reply);
 
   const bool operation_ids_;
+  bool enqueues_ = false;
   std::mutex mutex_;  // guards the rest during a run
   std::condition_variable idle_;
   std::vector<CounterAccount> accounts_;
