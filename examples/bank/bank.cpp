@@ -74,9 +74,10 @@ int main(int count, char** words) try {
 
   const std::int64_t before = balance("bob");
   const auto ann = node.entity("account", "ann");
-  ann.ask<void>("deposit", Deposit{100}).value();
-  ann.ask<void>("transfer", Transfer{"bob", 20}).value();
-  ann.ask<void>("schedule", Schedule{{"bob", 10}, 100}).value();
+  // Once these return, the orders are carried out in this sequence, even after a crash.
+  ann.enqueue("deposit", Deposit{100}).value();
+  ann.enqueue("transfer", Transfer{"bob", 20}).value();
+  ann.enqueue("schedule", Schedule{{"bob", 10}, 100}).value();
   while (balance("bob") < before + 30) std::this_thread::sleep_for(10ms);
   std::cout << "ann " << balance("ann") << ", bob " << balance("bob") << '\n';
   node.leave(5s).check();

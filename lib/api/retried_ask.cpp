@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "base/delay.hpp"
+#include "wire/enqueue_codec.hpp"
 #include "wire/headers.hpp"
 #include "wire/limits.hpp"
 #include "wire/writer.hpp"
-#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::detail {
 namespace {

@@ -84,7 +84,9 @@ class RetryMessenger final : public Messenger, public ReplySource {
 
  private:
   // Nodes do not deduplicate administrative asks.
-  static bool repeatable(const Outgoing& message) { return !message.type.starts_with('$') || message.type == wire::kEnqueue; }
+  static bool repeatable(const Outgoing& message) {
+    return !message.type.starts_with('$') || message.type == wire::kEnqueue;
+  }
 
   std::shared_ptr<Messenger> inner_;
   AskRetryPolicy policy_;

@@ -35,7 +35,8 @@ struct Sending {
 ReplyCallback reply_callback(shardbus_reply_callback done, void* user) {
   required(done, "done");
   return [done, user](const ReplyView& reply) {
-    done(user, static_cast<shardbus_errc>(reply.error), bytes_of(reply.ok() ? reply.payload : reply.text));
+    done(user, static_cast<shardbus_errc>(reply.error),
+         bytes_of(reply.ok() ? reply.payload : reply.text));
   };
 }
 
@@ -78,7 +79,8 @@ shardbus_errc shardbus_ask_async(shardbus_caller* caller, const shardbus_message
 shardbus_errc shardbus_enqueue(shardbus_caller* caller, const shardbus_message* message) {
   return capi::guarded([&] {
     const capi::Sending tell(caller, message);
-    const auto stored = shardbus::detail::enqueuing(tell.via)->ask_and_wait(tell.message, tell.ask_timeout());
+    const auto stored =
+        shardbus::detail::enqueuing(tell.via)->ask_and_wait(tell.message, tell.ask_timeout());
     return stored ? shardbus::Status() : stored.error();
   });
 }
@@ -87,7 +89,8 @@ shardbus_errc shardbus_enqueue_async(shardbus_caller* caller, const shardbus_mes
                                      shardbus_reply_callback done, void* user) {
   return capi::guarded([&] {
     const capi::Sending tell(caller, message);
-    shardbus::detail::enqueuing(tell.via)->ask(tell.message, tell.ask_timeout(), capi::reply_callback(done, user));
+    shardbus::detail::enqueuing(tell.via)->ask(tell.message, tell.ask_timeout(),
+                                               capi::reply_callback(done, user));
     return shardbus::Status();
   });
 }

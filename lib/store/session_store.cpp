@@ -230,7 +230,9 @@ void SessionStore::summarize(Done<std::vector<TypeSummary>> done) {
   submit(make_call(CallKind::inspect, 0, std::move(done), [](Session& session) {
     auto types = session.summarize();
     // Such types hold the cluster's own leases.
-    std::erase_if(types, [](const TypeSummary& one) { return one.type.starts_with('$') && one.type != wire::kEnqueue; });
+    std::erase_if(types, [](const TypeSummary& one) {
+      return one.type.starts_with('$') && one.type != wire::kEnqueue;
+    });
     return types;
   }));
 }

@@ -157,6 +157,20 @@ struct CApi : testing::Test {
   shardbus_client* client = nullptr;
 };
 
+TEST_F(CApi, StoredTellsWaitForTheirType) {
+  shardbus_caller* const caller = shardbus_client_caller(client);
+  const shardbus_message first = message("later", "a", "append", "x");
+  const auto stored = [](void*, shardbus_errc code, shardbus_bytes) { EXPECT_EQ(code, 0); };
+  EXPECT_EQ(shardbus_enqueue_async(caller, &first, stored, nullptr), shardbus_ok);
+  shardbus_message second = message("later", "a", "append", "y");
+  second.operation = "once";
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(shardbus_enqueue(caller, &second), shardbus_ok);
+  EXPECT_EQ(shardbus_enqueue(caller, nullptr), shardbus_errc_invalid_argument);
+  const shardbus_entity_type type = log_type("later", shardbus_persist_none);
+  ASSERT_EQ(shardbus_node_host(node, &type), shardbus_ok);
+  EXPECT_TRUE(reaches("later", "xy"));
+}
+
 TEST_F(CApi, TellsAndAsksKeepTheirOrderAndBytes) {
   const std::string binary("\0\xff", 2);
   const shardbus_message tell = message("log", binary, "append", binary);

@@ -120,6 +120,17 @@ def test_call_rights_hold_on_every_route_to_every_owner(keys, route):
         assert "shop" in nodes["a"].wait_for_line("security.denied")
 
 
+def test_a_stored_tell_needs_the_right_to_call_its_method(keys):
+    shop = keys.admit("shop", call={"counter": ["add", "get"]})
+    with keys.daemon("--store", "memory") as node, connect(keys, node.ready(), shop) as bus:
+        counter = bus.entity("counter", "c")
+        counter.enqueue("add", ONE, PATIENCE)
+        for type_name, method in (("counter", "reset"), ("kv", "add")):
+            with pytest.raises(NotAuthorised, match=f"{type_name}.{method}"):
+                bus.entity(type_name, "c").enqueue(method, None, PATIENCE)
+        wait_until(lambda: counter.ask("get") == 1, "the allowed message is applied")
+
+
 def test_shardbusctl_and_raw_clients_are_denied_too(keys):
     reader = keys.admit("reader", call={"counter": ["get"]})
     with keys.daemon("--name", "a") as node:

@@ -158,8 +158,8 @@ class Process:
 class Daemon(Process):
     """One shardbusd."""
 
-    def __init__(self, *arguments, listen="tcp://127.0.0.1:0", **options):
-        super().__init__(BIN / "shardbusd", "--listen", listen, *arguments, **options)
+    def __init__(self, *arguments, listen="tcp://127.0.0.1:0", program=None, **options):
+        super().__init__(program or BIN / "shardbusd", "--listen", listen, *arguments, **options)
         self.fields = {}
 
     def ready(self):

@@ -41,8 +41,7 @@ class SplitMessenger final : public Messenger, public detail::ReplySource {
     if (!goes_to_all(message))
       return detail::ask_one_copy(copies_, choose(message), message, timeout, std::move(done));
     const bool merges = reads_.has(message.method) && message.type != wire::kEnqueue;
-    detail::ask_all_copies(copies_, merges ? merge_ : nullptr, message, timeout,
-                           std::move(done));
+    detail::ask_all_copies(copies_, merges ? merge_ : nullptr, message, timeout, std::move(done));
   }
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override {
     if (!splits(message, timeout)) return copies_->via->ask_and_wait(message, timeout);
@@ -60,8 +59,11 @@ class SplitMessenger final : public Messenger, public detail::ReplySource {
   // An invalid call goes on unchanged, to be refused once.
   [[nodiscard]] bool splits(const Outgoing& message,
                             milliseconds timeout = kDefaultAskTimeout) const {
-    const auto stored = message.type == wire::kEnqueue ? wire::parse_enqueue_request(message.payload) : std::nullopt;
-    return (stored ? stored->type : message.type) == copies_->type && message.id == copies_->ids.front() &&
+    const auto stored = message.type == wire::kEnqueue
+                            ? wire::parse_enqueue_request(message.payload)
+                            : std::nullopt;
+    return (stored ? stored->type : message.type) == copies_->type &&
+           message.id == copies_->ids.front() &&
            transport::fault_of(message, timeout) == transport::Fault::none;
   }
   [[nodiscard]] bool goes_to_all(const Outgoing& message) const {

@@ -7,6 +7,7 @@
 #include "store/databases/survivors.hpp"
 #include "store/databases/transfer.hpp"
 #include "store/url.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::store::databases {
 namespace {
@@ -58,6 +59,8 @@ std::vector<std::uint32_t> homes_of_type(Fleet& fleet, const std::string& type) 
   const Directory& directory = fleet.directory();
   if (const auto listed = directory.types.find(type); listed != directory.types.end())
     return listed->second;
+  if (type == wire::kEnqueue)
+    refuse_command("stored tells stay in the first database; move their receivers instead");
   const Survey found = survey(fleet.at(0), fleet.cluster(), type);
   if (found.layout.empty() || type.starts_with('$')) {
     refuse_command("cluster '" + fleet.cluster() + "' has no durable type '" + type +

@@ -78,7 +78,8 @@ void Caller::start_ask(const Json& command) {
 
 void Caller::start_enqueue(const Json& command) {
   const Dynamic payload = payload_of(command);
-  entity(command).enqueue(command.at("method").get<std::string>(), payload.value(), timeout_of(command),
+  entity(command).enqueue(
+      command.at("method").get<std::string>(), payload.value(), timeout_of(command),
       [command](const shardbus::Result<void>& stored) {
         write_result(command, stored ? Json{{"value", "c0"}} : result_of(stored.error()));
       });

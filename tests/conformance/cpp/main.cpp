@@ -22,7 +22,8 @@ class Runner {
   // A client keeps the order of one thread's messages only, so all asks and tells start on the
   // calling thread. Other commands get their own.
   void start(Json command) {
-    if (command.at("do") == "ask" || command.at("do") == "enqueue" || command.at("do") == "tell") return perform(command);
+    if (command.at("do") == "ask" || command.at("do") == "enqueue" || command.at("do") == "tell")
+      return perform(command);
     std::thread([this, own = std::move(command)] { perform(own); }).detach();
   }
 
