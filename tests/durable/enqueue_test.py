@@ -185,20 +185,23 @@ def test_a_cluster_needs_exactly_one_store(cluster):
         put_all(node, [1])
 
 
-def test_receivers_may_live_in_another_database(cluster, several, node, tmp_path):
+def test_messages_reach_a_second_database_and_survive_a_restore(cluster, several, node, tmp_path):
     with shardbus.Worker(node.address, [Inbox]):
         node.client.entity("inbox", "ann").ask("put", 0, PATIENCE)
     put_all(node, [1, 2])
     several.add()
     several.store("move", "inbox", "--to", "second")
     assert "stay in the first" in several.refusal("move", "$enqueue", "--to", "second")
+    with shardbus.Worker(node.address, [Inbox]):
+        assert drained(several.first, several.second) == [0, 1, 2]
+    put_all(node, [3])
     assert node.stop() == 0
     several.store("backup", tmp_path / "backup")
     for one in (several.first, several.second):
         one.clear()
     several.store("restore", tmp_path / "backup")
     cluster.worker(node.start(), [Inbox])
-    assert drained(several.first, several.second) == [0, 1, 2]
+    assert drained(several.first) == [0, 1, 2, 3]
 
 
 def restored_fixture(folder):
