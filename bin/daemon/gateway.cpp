@@ -1,6 +1,7 @@
 #include "daemon/gateway.hpp"
 
 #include <filesystem>
+#include <shardbus/node.hpp>
 #include <sstream>
 
 namespace shardbusd {
@@ -35,6 +36,8 @@ std::vector<Option> gateway_options() {
        "How long a request to the gateway may take to arrive.", 100, kHourMs},
       {"gateway_idle_timeout", [](O& o) -> Field { return &o.gateway.idle_timeout; },
        "How long the gateway keeps a client that neither sends nor reads.", 100, kHourMs},
+      {"gateway_linger", [](O& o) -> Field { return &o.gateway.linger; },
+       "How long a stopping gateway waits for a request on its idle connections.", 1, kHourMs},
   };
 }
 
@@ -77,9 +80,10 @@ std::vector<AddressProblem> check_gateway_options(const DaemonOptions& options) 
   if (gateway.access_file.empty() && !options.node.security.node_key.empty())
     return {{"gateway_listen", "needs access_file with tokens on a node with node_key"}};
   check_published(options, problems);
-  std::istringstream lines(shardbus::Gateway::check(gateway).text());
-  std::string field;
-  std::getline(lines, field, ':') >> std::ws;
+  const shardbus::Status checked = shardbus::Gateway::check(gateway);
+  if (checked) return problems;
+  std::string field(checked.cause());
+  std::istringstream lines(checked.text().substr((field + ": ").size()));
   if (field == "origins") field = "origin";
   if (field == "tls") field = "tls_certificate";
   // The faults of access_file are reported under its own name.
@@ -108,6 +112,10 @@ shardbus::Status GatewayPort::reload_tls() {
   return gateway_ ? gateway_->reload_tls() : shardbus::Status();
 }
 
+shardbus::Status GatewayPort::leave(shardbus::Node& node, shardbus::milliseconds deadline) {
+  return gateway_ ? gateway_->leave(node, deadline) : node.leave(deadline);
+}
+
 #else  // check_http_options refuses gateway_listen
 
 std::vector<AddressProblem> check_gateway_options(const DaemonOptions& /*options*/) {
@@ -125,6 +133,10 @@ shardbus::Status GatewayPort::reload_access() {
 
 shardbus::Status GatewayPort::reload_tls() {
   return {};
+}
+
+shardbus::Status GatewayPort::leave(shardbus::Node& node, shardbus::milliseconds deadline) {
+  return node.leave(deadline);
 }
 
 #endif

@@ -30,13 +30,14 @@ class Calls {
   // Null: it must not run, and has been answered or will be.
   CallPtr begin(const Request& request);
   void set_reply(Call& call, OwnedReply reply);
-  // For a message from an outbox to an entity that is not durable. Once the handler has ended, it
-  // is acknowledged even if the handler kept the port.
-  void acknowledge(Call& call);
+  // For a message from an outbox to an entity that is not durable. Its handler has ended, and any
+  // answer that it gave has arrived, so a port that it kept must not hold up the sender.
+  void acknowledge(const CallPtr& call);
   // Its commit has succeeded, or it needs none.
   void release(const CallPtr& call);
   // Its operation may run again.
-  void fail(Call& call, Errc code, std::string_view text);
+  void fail(Call& call, const ReplyView& error);
+  void fail(Call& call, Errc code, std::string_view text) { fail(call, {code, text, {}}); }
   // What its outbox is told instead of `reply`, if that is a failure which may be tried again.
   std::optional<OwnedReply> redelivery(const Call& call, const ReplyView& reply);
   // For an outbox message whose worker has died.

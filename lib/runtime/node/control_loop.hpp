@@ -6,7 +6,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -18,15 +17,9 @@
 
 #include "observe/log.hpp"
 #include "runtime/driver/driver.hpp"
-#include "runtime/node/admin_history.hpp"
-#include "runtime/node/admin_store.hpp"
-#include "runtime/node/admin_views.hpp"
-#include "runtime/node/former_members.hpp"
+#include "runtime/node/admin_desk.hpp"
 #include "runtime/node/link.hpp"
 #include "runtime/node/readiness.hpp"
-#include "runtime/node/refounding.hpp"
-#include "runtime/node/repeats.hpp"
-#include "runtime/node/seeds.hpp"
 #include "runtime/shared/ports.hpp"
 #include "transport/death_probe.hpp"
 #include "transport/gossip_sockets.hpp"
@@ -59,18 +52,10 @@ class ControlLoop final : public DataListener, private DriverPort {
   // After `stop`, the thread only advances the link's pulse. Without that, a pass would not see its
   // time slice end, and would work off a whole backlog. Call this once the link has stopped.
   void join();
-  // Asks for a graceful exit: shards go first, then the membership.
-  void leave();
-  // See ControlPlane.
-  void set_working(bool working) { (void)post(Working{working}); }
-  // Whether the node is leaving, and no other member is left.
-  [[nodiscard]] bool leaves_last() const { return leaves_last_.load(); }
-  // Waits until that is done; false if `until` came first.
-  bool wait_left(Time until);
+  // See Driver.
+  void leave(StopStage stage) { (void)post(stage); }
   // After the keyring has changed: ends the gossip connections of removed keys.
   void close_revoked() { (void)post(Revoked{}); }
-  // Whether this node was ever a member of a cluster.
-  [[nodiscard]] bool was_member() const { return was_member_; }
 
   // --- DataListener, from within passes ---
   void on_control(NodeKey from, ControlMessage message) override;
@@ -97,13 +82,8 @@ class ControlLoop final : public DataListener, private DriverPort {
   struct Hosted {
     std::vector<HostedType> types;
   };
-  struct Leave {};
-  struct Working {
-    bool working;
-  };
   struct Revoked {};
-  using Input =
-      std::variant<FromNode, LinkLost, Hosted, AdminCall, Leave, Working, Revoked, BusyReport>;
+  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, StopStage, Revoked, BusyReport>;
 
   // --- DriverPort ---
   void run(Work work) override;
@@ -113,7 +93,6 @@ class ControlLoop final : public DataListener, private DriverPort {
   void unsubscribe(NodeKey node) override;
   void probe(const NodeInfo& node) override;
   void observe(const control::ControlOutput& output) override;
-  void on_left() override;
 
   void loop();
   void keep_pulse();
@@ -126,33 +105,16 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(LinkLost& input);
   void take(Hosted& input);
   void take(BusyReport& input);
-  void take(AdminCall& input);
-  void take(Leave& input);
-  void take(Working& input);
+  void take(AdminCall& input) { admin_.take(input); }
+  void take(StopStage stage);
   void take(Revoked& /*input*/) { gossip_.close_revoked(); }
   void read_gossip();
   void read_probes();
-  void probe_former_members();
-  void ask_seeds();
-  void look_for_others();
-  void report_waiting();
-  [[nodiscard]] std::string waits_for() const;
-  void down(const AdminCall& call);
-  void answer_history(const AdminCall& call);
-  void answer_database_plan(const AdminCall& call);
   void steer_databases(const ClusterView& view);
-  bool refuse_outside(const AdminCall& call);
-  [[nodiscard]] std::string with_names(const std::string& text) const;
-  void read_seeds();
-  void take(const Seeds::Answer& answer);
-  void decide_bootstrap();
-  void begin_control(bool bootstrap);
   void rejoin();
   [[nodiscard]] std::shared_ptr<const ClusterView> view() const;
   void report_placement();
-  void tell(LogLevel level, std::string_view event, const std::string& text);
 
-  transport::ZmqContext& context_;
   transport::GossipSockets gossip_;
   Time last_round_{};
   Time catching_up_until_{};
@@ -164,19 +126,10 @@ class ControlLoop final : public DataListener, private DriverPort {
   transport::Wakeup wakeup_;
   transport::DeathProbe death_probe_;
   Driver driver_;  // started once this node knows whom to join
-  Seeds seeds_;
-  Time next_seed_report_{};
-  Time next_seed_look_{};
-  FormerMembers former_members_{context_};
+  ControlLog events_{log_, driver_};
+  Discovery discovery_;
   AdminHistory history_;
-  AdminStore admin_store_{link_};
-  AdminViews admin_views_{link_};
-  bool refused_ = false;  // since the last report on the seeds
-  std::string refusal_;   // by the cluster that it last asked; empty: none
-  Time founded_anew_ = kNever;
-  Repeats repeats_;
-  bool founder_ = false;  // of the cluster that it is in
-  Refounding refounding_;
+  AdminDesk admin_;
   bool placement_reported_ = false;
 
   std::mutex mutex_;
@@ -190,10 +143,6 @@ class ControlLoop final : public DataListener, private DriverPort {
   std::atomic<bool> stopping_{false};
   std::atomic<bool> looping_{false};
   std::atomic<bool> pulsing_{true};
-  std::atomic<bool> leaves_last_{false};
-  std::atomic<bool> was_member_{false};
-  std::condition_variable left_signal_;
-  bool left_ = false;  // guarded by mutex_
   std::thread thread_;
 };
 

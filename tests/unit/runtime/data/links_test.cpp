@@ -19,6 +19,24 @@ TEST_F(LinksTest, AStrangerThatWasLetGoMayComeAgain) {
   EXPECT_EQ(outcome.error, Errc::ok);
 }
 
+TEST_F(LinksTest, ASilentLinkEndsItsAsksAndServesAgainInANewSession) {
+  connect();
+  b_owns();
+  Outcome lost;
+  ask_a(lost, "say", 1h);
+  later(4 * DataConfig{}.ping_interval);
+  pass(a_);
+  EXPECT_EQ(lost.error, Errc::unknown_outcome);
+  EXPECT_TRUE(a_.plane->inspect().marks().has(Mark::link_silent));
+  a_.wire.link.clear();
+  connect();
+  Outcome next;
+  ask_a(next);
+  exchange();
+  EXPECT_EQ(next.payload, "hello");
+  EXPECT_EQ(lost.times, 1);
+}
+
 TEST_F(LinksTest, ALinkForOneAnswerGoesByItself) {
   pass(a_, [&] { a_.plane->cluster().reach(info_of(3)); });
   EXPECT_TRUE(a_.plane->links().knows(key_of(3)));
@@ -59,10 +77,10 @@ TEST_F(LinksTest, AReplyForAnUnknownNodeGoesThroughAnOlderMember) {
   older.incarnation = 0;
   pass(b_, [&] { b_.plane->cluster().connect(older); });
   pass(b_, [&] { b_.plane->parts().asks.answer(key_of(7), 5, {Errc::ok, {}, "x"}); });
-  const std::size_t before = b_.plane->links().waiting_streams();
+  const std::size_t before = b_.plane->links().backlog().others;
   later(1100ms);
   pass(b_);
-  EXPECT_EQ(b_.plane->links().waiting_streams(), before + 1);
+  EXPECT_EQ(b_.plane->links().backlog().others, before + 1);
   EXPECT_EQ(b_.plane->inspect().status().counters["early_replies"], 0U);
   EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 0U);
 }
@@ -76,7 +94,7 @@ TEST_F(LinksTest, AReplyWaitsForANodeThatJustJoined) {
   EXPECT_EQ(b_.plane->inspect().status().counters["late_answers"], 0U);
   EXPECT_EQ(b_.plane->inspect().status().counters["early_replies"], 1U);
   pass(b_, [&] { b_.plane->cluster().connect(info_of(7)); });
-  EXPECT_EQ(b_.plane->links().waiting_streams(), 1U);
+  EXPECT_EQ(b_.plane->links().backlog().others, 1U);
   // Nobody waits for ever, nor for the dead.
   pass(b_, [&] { b_.plane->cluster().bury(key_of(7)); });
   answer();
@@ -227,22 +245,21 @@ TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswers) {
   Outcome after;
   ask_a(before);
   move(a_, b_);
-  pass(b_, [&] { b_.plane->links().say_goodbye(key_of(1)); });
+  pass(b_, [&] { b_.plane->links().at(key_of(1)).say_goodbye(); });
   move(b_, a_);
   ask_a(after);
   exchange();
   EXPECT_EQ(before.error, Errc::ok);
   EXPECT_EQ(after.times, 1);
   EXPECT_EQ(after.error, Errc::ok);
-  pass(b_, [&] { EXPECT_TRUE(b_.plane->links().parted()); });
-  pass(a_, [&] { EXPECT_TRUE(a_.plane->peers().parted()); });
+  pass(b_, [&] { EXPECT_TRUE(b_.plane->links().at(key_of(1)).parted()); });
 }
 
 TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswersFences) {
   connect();
   pass(a_, [&] {
     Links& links = a_.plane->links();
-    links.say_goodbye(key_of(2));
+    links.at(key_of(2)).say_goodbye();
     EXPECT_FALSE(links.send(key_of(2), wire::Message{}));
     const wire::FenceOk answer{{"echo", ShardId{1}},   1,         2,
                                TestNode::generation(), key_of(1), false};
@@ -253,13 +270,12 @@ TEST_F(LinksTest, WhoeverSaidGoodbyeStillAnswersFences) {
 // A goodbye that was lost with its session was never said again, and both sides waited for it.
 TEST_F(LinksTest, AGoodbyeIsRepeatedInTheNextSession) {
   connect();
-  pass(a_, [&] { a_.plane->links().say_goodbye(); });
+  pass(a_, [&] { a_.plane->links().at(key_of(2)).say_goodbye(); });
   a_.wire.link.clear();
   pass(a_, [&] { a_.plane->links().on_disconnected(key_of(2)); });
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   exchange();
-  pass(b_, [&] { EXPECT_TRUE(b_.plane->peers().parted()); });
-  pass(a_, [&] { EXPECT_TRUE(a_.plane->links().parted()); });
+  pass(a_, [&] { EXPECT_TRUE(a_.plane->links().at(key_of(2)).parted()); });
 }
 
 // An ask that was told to have had no effect must not have one later.
@@ -306,7 +322,7 @@ TEST_F(LinksTest, AFullBufferKeepsNoAcknowledgementOut) {
     wire::encode(ack, wire::StreamEnd{{"echo", ShardId{1}}, TestNode::generation(), 3, key_of(1)},
                  wire::Kind::stream_ack);
     links.send_ack(key_of(2), ack);
-    EXPECT_EQ(links.waiting_streams(), 1U);
+    EXPECT_EQ(links.backlog().others, 1U);
   });
   pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
   move(a_, b_);
