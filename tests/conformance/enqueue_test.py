@@ -83,14 +83,22 @@ def test_messages_to_a_type_without_a_worker_survive_a_crash(runners, name, tmp_
     with Site(tmp_path) as site:
         address = site.addresses["a"]
         with target_at(runners[name], address) as target:
-            with shardbus.Worker(address, [DurableRecorder]):
-                target.ask("note", 0)
-            for number in range(1, 5):
+            for number in range(5):
                 enqueue(target, number)
         site.node.close()
         site.start("a")
         with shardbus.Worker(address, [DurableRecorder]):
             expect_notes(address, target, list(range(5)))
+
+
+@pytest.mark.full
+def test_a_full_queue_refuses(runners, name):
+    large = bytes(1_000_000)
+    with Stage(runners) as stage, target_at(runners[name], stage.node.address) as target:
+        for _ in range((64 << 20) // len(large)):
+            enqueue(target, large)
+        assert refusal(target, large) == "mailbox_full"
+        enqueue(Target(target.runner, target.client), large)
 
 
 def test_a_node_without_a_store_refuses(runners, name):

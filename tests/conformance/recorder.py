@@ -39,7 +39,7 @@ class Recorder:
     def load(self, state):
         self.notes = state
 
-    def note(self, value):
+    def note(self, value=None):
         self.notes.append(value)
 
     async def wait(self):
