@@ -62,7 +62,7 @@ def expect_notes(address, target, notes):
 
 
 def test_messages_are_acknowledged_while_their_entity_is_busy(address, target):
-    notes = [1, "two", b"\xff", {"four": [4.5, None]}, None]
+    notes = [1, "two", b"\xff", [{"four": 4.5}], None]
     busy = target.occupy()
     for note in notes:
         enqueue(target, note)
