@@ -31,6 +31,7 @@ def parse(words: list[str]) -> argparse.Namespace:
                                      formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     add = parser.add_argument
     add("--rounds", type=int, default=10, help="how often each broker is restarted")
+    add("--brokers", nargs="+", choices=list("abc"), default=list("abc"), help="which restart")
     add("--long-ms", type=int, default=20_000, help="the length of a long ask")
     add("--medium-ms", type=int, default=3000, help="the length of a medium ask")
     add("--pause-ms", type=int, default=50, help="the time between two calls of one stream")
@@ -70,7 +71,7 @@ def run(options: argparse.Namespace, figures: Figures) -> None:
             traffic.add(RunnerCaller(language, runner, addresses), brokers.further_types)
         for number in range(options.rounds + 1):
             scales_in = number == options.rounds
-            for index, name in enumerate("ab" if scales_in else "abc"):
+            for index, name in enumerate("ab" if scales_in else options.brokers):
                 time.sleep(options.rest_ms / 1000)
                 brokers.take_down(brokers[name], number + index)
                 if not scales_in:

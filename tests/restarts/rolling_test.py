@@ -15,7 +15,9 @@ def check(arguments):
 
 
 def test_one_short_round():
-    check("--rounds=1 --long-ms=300 --medium-ms=100 --rest-ms=0 --patient")
+    """A second restart would wait for the cooldown of the shards that the first has moved."""
+    check("--rounds=1 --brokers=c --long-ms=600 --medium-ms=200 --pause-ms=100 --rest-ms=0 "
+          "--patient")
 
 
 @pytest.mark.full
