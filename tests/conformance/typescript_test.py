@@ -19,8 +19,10 @@ def test_package(tmp_path, suite):
         run("node", tests, timeout=300, env=environment(NODE_ADDRESS=site.addresses["a"]))
 
 
-def test_slots_and_runs_against_a_mock_node():
-    run("node", language("typescript").compiled() / "dist/conformance/slots.test.js", timeout=300)
+@pytest.mark.parametrize("suite", ["slots", "enqueue"])
+def test_against_a_mock_node(suite):
+    tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
+    run("node", tests, timeout=300)
 
 
 @pytest.mark.parametrize("suite", ["testing", "rebuilding"])

@@ -7,13 +7,20 @@ import { TellLedger } from "./tell-ledger.js";
 import { type Timed, Timeouts } from "./timeouts.js";
 import { read, type Rules } from "./values.js";
 import { Condition, onAbort } from "./waiting.js";
-import { encode, type Envelope, GREETED, type Headers, Kind, WATCH_TYPE } from "./wire.js";
+import {
+  encode, ENQUEUE_TYPE, type Envelope, GREETED, type Headers, Kind, WATCH_TYPE,
+} from "./wire.js";
 
 export const MAX_QUEUED = 65_536;
 export const MAX_QUEUED_BYTES = 256 << 20;
 const REPORT_GRACE_MS = 100; // the node's own error says more than a local timeout
 const HEAD_BYTES = 8192; // more than any envelope has beside its payload
 const GOODBYE_MS = 2000;
+
+const RESERVED_TYPES = new Map([
+  [WATCH_TYPE, { feature: "calls", text: "has no watches; upgrade it to 0.3.0" }],
+  [ENQUEUE_TYPE, { feature: "enqueue", text: "has no stored tells; upgrade it to 0.4.0" }],
+]);
 
 export interface Message {
   type: string;
@@ -120,7 +127,7 @@ export class Calls {
     const call = typeof correlation === "number" ? this.#open.get(correlation) : undefined;
     if (kind === Kind.error) {
       const error = errorFromBody(envelope.slice(3));
-      if (call) this.#fail(call, error);
+      if (call) this.#fail(call, missingFeature(call, error) ?? error);
       if (correlation === null) {
         this.#tells.refused(error);
         this.warn(`the node refused a message: ${error.message}`);
@@ -244,6 +251,14 @@ export class Calls {
       this.#queuedBytes -= call.message.payload.length;
     }
   }
+}
+
+/** To an older node, a reserved type is one that nobody hosts. */
+function missingFeature({ message, sentOn }: Call,
+                        { code }: ShardbusError): ShardbusError | undefined {
+  const needed = RESERVED_TYPES.get(message.type);
+  if (code !== "no_such_type" || !needed || !sentOn || sentOn.has(needed.feature)) return undefined;
+  return new ShardbusError("version_mismatch", `the node ${sentOn.endpoint} ${needed.text}`);
 }
 
 function objectionOf(session: Session, message: Message,

@@ -40,7 +40,7 @@ export class Client implements AsyncDisposable {
 
   private constructor(addresses: string | readonly string[], options: ClientOptions) {
     const calls = this.#calls = new Calls(escaping(options.warn));
-    const hello = { role: "client", features: ["lifecycle", "calls"] };
+    const hello = { role: "client", features: ["lifecycle", "calls", "enqueue"] };
     let current: Session;
     this.#dialer = new Dialer(addresses, options, hello, {
       opened: (session) => calls.opened(current = session),

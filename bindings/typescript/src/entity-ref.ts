@@ -7,7 +7,7 @@ import { retrying, type RetryPolicy } from "./retry.js";
 import type { ValueOf } from "./shape.js";
 import { PLAIN, read, type Rules, rulesFor, write } from "./values.js";
 import { Watch, type WatchOptions } from "./watch.js";
-import { type Headers, PAYLOAD_BYTES } from "./wire.js";
+import { ENQUEUE_TYPE, type Headers, PAYLOAD_BYTES } from "./wire.js";
 import { unowned } from "./work.js";
 
 /** A string stands for its UTF-8. At most 256 bytes. */
@@ -34,6 +34,9 @@ export interface AskOptions extends TellOptions {
   /** Rebuilds the reply by this shape. Default: the one in the definition's `replyShapes`. */
   replyShape?: unknown;
 }
+
+/** The timeout (default 5000) is the time until the message is committed. */
+export type EnqueueOptions = Omit<AskOptions, "replyShape">;
 
 /** Describes a type whose definition is not at hand: any method, with unknown values. */
 export type AnyMethods = Record<string, (payload?: unknown) => unknown>;
@@ -141,6 +144,21 @@ export class EntityRef<Methods = AnyMethods> {
   }
 
   /**
+   * Stores a message, and resolves once it is committed. It is then handled once, in the order of
+   * these calls, or becomes a dead letter. Rejects as an ask does, and with `mailbox_full` if the
+   * entity's stored queue is full.
+   */
+  enqueue<Name extends keyof Methods & string>(
+    method: Name, ...rest: Arguments<Methods[Name], EnqueueOptions>): Promise<void>;
+  enqueue(method: string, payload?: unknown, options: EnqueueOptions = {}): Promise<void> {
+    return unowned(async () => {
+      const message = this.#message(method, payload, options);
+      await this.#startAsk({ ...message, type: ENQUEUE_TYPE,
+        payload: packPayload([this.type, message.payload]) }, options);
+    });
+  }
+
+  /**
    * Follows the result of a read-only method; nothing is sent before the first read. Throws for a
    * bad argument, and for a handler's reference.
    */
@@ -169,23 +187,22 @@ export class EntityRef<Methods = AnyMethods> {
 
   #ask(method: string, payload: unknown, options: AskOptions = {}): Promise<unknown> {
     try {
-      return this.#startAsk(method, payload, options);
+      return this.#startAsk(this.#message(method, payload, options), options,
+        this.#replyRules(method, options.replyShape));
     } catch (error) {
       return Promise.reject(error as Error);
     }
   }
 
-  #startAsk(method: string, payload: unknown, options: AskOptions): Promise<unknown> {
+  #startAsk(message: Message, options: AskOptions, rules?: Rules): Promise<unknown> {
     const route = this.#route;
     const { signal: own, retry = route.retry } = options;
     const signal = own && route.signal ? AbortSignal.any([own, route.signal]) : own ?? route.signal;
-    const message = this.#message(method, payload, options);
     let timeoutMs = check.duration("timeoutMs", options.timeoutMs ?? 5000);
     if (route.deadline !== undefined) {
       timeoutMs = Math.min(timeoutMs, Math.floor(route.deadline - performance.now()));
       if (timeoutMs <= 0) throw new ShardbusError("expired", "this handler's caller has given up");
     }
-    const rules = this.#replyRules(method, options.replyShape);
     if (!retry && route.askFor) return route.askFor(rules ?? PLAIN, message, timeoutMs, signal);
     return (retry && !this.type.startsWith("$") // those are not deduplicated
       ? retrying((again, left) => route.ask(again, left, signal), message,

@@ -17,6 +17,8 @@ export class ShardbusError extends Error {
   readonly mayHaveHappened: boolean;
   /** With `overloaded`: how long the node advises to wait before the next attempt, if it does. */
   declare readonly retryAfterMs?: number;
+  /** The node's name for what led to the error, such as `no_worker`; null if it gave none. */
+  readonly causeCode: string | null = null;
 
   constructor(code: ErrorCode | number, readonly text: string, options?: ErrorOptions) {
     const known = typeof code === "number" ? CODES.get(code) : code;

@@ -3,7 +3,7 @@ export type { Context, Schedule } from "./context.js";
 export type { DeadLetter } from "./dead-letter.js";
 export type { ConnectOptions } from "./dialer.js";
 export type {
-  AnyMethods, AskOptions, EntityId, EntityRef, TellOptions, Trace,
+  AnyMethods, AskOptions, EnqueueOptions, EntityId, EntityRef, TellOptions, Trace,
 } from "./entity-ref.js";
 export {
   type DeactivationReason, defineEntity, type Definition, type EntityType,

@@ -7,6 +7,7 @@ import type { ValueOf } from "./shape.js";
 import { read, rulesFor, write } from "./values.js";
 
 const NAME_BYTES = 128;
+const CAUSE_BYTES = 64;
 const DETAILS_BYTES = 65_536;
 const [CARRIER] = ERRORS.invalid_argument;
 const DETAILS = rulesFor("details", "sent");
@@ -52,12 +53,14 @@ function checked(reason: string, details: unknown): Uint8Array {
     `the details of ${reason} have ${packed.length} bytes, limit ${DETAILS_BYTES}; send less`);
 }
 
-export function errorFromBody([code, given, details]: unknown[]): ShardbusError {
+export function errorFromBody([code, given, details, cause]: unknown[]): ShardbusError {
   const text = (given as string | undefined) ?? "";
-  if (code === CARRIER && details instanceof Uint8Array) {
-    return new Rejected(text, new Received(new Uint8Array(details)));
+  const error = code === CARRIER && details instanceof Uint8Array
+    ? new Rejected(text, new Received(new Uint8Array(details)))
+    : new ShardbusError(code as number, text);
+  if (cause && typeof cause === "string" && Buffer.byteLength(cause) <= CAUSE_BYTES) {
+    Object.assign(error, { causeCode: cause });
   }
-  const error = new ShardbusError(code as number, text);
   const advises = error.code === "overloaded" && typeof details === "number"
     && Number.isInteger(details) && details >= 0 && details <= check.DAY_MS;
   return advises ? Object.assign(error, { retryAfterMs: details }) : error;

@@ -53,22 +53,27 @@ export class Sender {
     const share = Math.ceil(window * Math.max(1 / envelopes, message.payload.length / bytes));
     const level = this.#levels[depth] ??= { held: 0, queue: new Set() };
     const deadline = performance.now() + timeoutMs;
-    let admit!: () => void;
-    const admitted = new Promise<boolean>((done) => admit = () => done(true));
-    const ticket = { share, admit };
+    let reply: Promise<Uint8Array | undefined> | undefined;
+    let wake: (() => void) | undefined;
+    const ticket = { share, admit: () => { // it sends at once, or a later ask could overtake
+      const left = Math.ceil(deadline - performance.now());
+      if (left > 0) reply = this.#submit(message, true, Math.min(left, timeoutMs), signal);
+      if (wake) reply?.catch(() => undefined); // awaited below
+      wake?.();
+    } };
     level.queue.add(ticket);
     this.#admitAsks();
     try {
       if (level.queue.has(ticket)) {
-        await this.#bounded(message, () => within(admitted, timeoutMs, signal, () => false));
+        const admitted = new Promise<void>((done) => wake = done);
+        await this.#bounded(message, () => within(admitted, timeoutMs, signal, () => undefined));
       }
-      const left = Math.ceil(deadline - performance.now());
-      if (level.queue.has(ticket) || left <= 0) {
+      if (!reply) {
         const limit = Math.ceil(level.held / share); // for asks of this size and depth
         throw new ShardbusError("expired", "not sent in time because this worker is at its "
           + `limit of ${limit} open asks; raise the timeout or the node's client_credit`);
       }
-      return await this.#submit(message, true, Math.min(left, timeoutMs), signal);
+      return await reply;
     } finally {
       if (!level.queue.delete(ticket)) {
         level.held -= share;
@@ -149,18 +154,17 @@ export class Sender {
       (notice) => notice[0] === type && (!notice[1] || Buffer.compare(notice[1], id) === 0));
   }
 
-  async #bounded(message: Message, wait: () => Promise<unknown>): Promise<void> {
+  /** Throws at once, so that a refused call has left its queue before it could be sent. */
+  #bounded(message: Message, wait: () => Promise<unknown>): Promise<unknown> {
     if (this.#waiting >= MAX_QUEUED || this.#waitingBytes >= MAX_QUEUED_BYTES) {
       throw new ShardbusError("overloaded", `${this.#waiting} calls are waiting; await some first`);
     }
     this.#waiting++;
     this.#waitingBytes += message.payload.length;
-    try {
-      await wait();
-    } finally {
+    return wait().finally(() => {
       this.#waiting--;
       this.#waitingBytes -= message.payload.length;
-    }
+    });
   }
 
   /** Activation numbers mean nothing in another session. */

@@ -61,7 +61,11 @@ export class Session {
 
   /** Whether the node has the feature of lib/wire/CALLS.md. */
   get hasCalls(): boolean {
-    return this.welcome.features?.includes("calls") ?? false;
+    return this.has("calls");
+  }
+
+  has(feature: string): boolean {
+    return this.welcome.features?.includes(feature) ?? false;
   }
 
   /** Whether a worker may start a handler at this time of `performance.now`. */

@@ -1,7 +1,6 @@
 // Live reads (lib/wire/WATCHES.md).
 
 import type { Message } from "./calls.js";
-import { ShardbusError } from "./errors.js";
 import type { Reads } from "./reads.js";
 import { pack, read, type Rules, unpack } from "./values.js";
 import { onAbort } from "./waiting.js";
@@ -70,10 +69,6 @@ export class Watch<Value> implements AsyncIterableIterator<Value>, Disposable {
     } catch (error) {
       signal?.throwIfAborted();
       if (this.#ended.signal.aborted) return undefined;
-      if (error instanceof ShardbusError && error.code === "no_such_type"
-          && error.text.includes(WATCH_TYPE)) {
-        throw new ShardbusError("version_mismatch", "the node has no watches; upgrade it to 0.3.0");
-      }
       throw error;
     } finally {
       unlisten?.();

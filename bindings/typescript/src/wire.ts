@@ -12,6 +12,7 @@ export const Kind = {
 export const GREETED = 1;
 export const PAYLOAD_BYTES = 1_044_480;
 export const WATCH_TYPE = "$watch";
+export const ENQUEUE_TYPE = "$enqueue";
 
 export type Envelope = [kind: number, flags: number, correlation: unknown, ...body: unknown[]];
 export type Headers = Record<string, unknown>;

@@ -15,7 +15,7 @@ import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
 
 const FEATURES = ["lifecycle", "durable", "transfer", "pressure", "calls", "patches", "workers",
-  "clock", "slots"];
+  "clock", "slots", "enqueue"];
 // How long a stopping worker starts handlers. Its timeout is for those that are running then.
 const FINISH_MS = 2000;
 const STOP_MS = 10_000;

@@ -63,6 +63,10 @@ const ACTIONS = {
       optionsOf(command));
     return { value: Buffer.from(pack(value)).toString("hex") };
   },
+  async enqueue(command: Command) {
+    await entityOf(command).enqueue(command.method, payloadOf(command), optionsOf(command));
+    return { value: "c0" };
+  },
   begin(command: Command) {
     const controller = new AbortController();
     const options = { ...optionsOf(command), signal: controller.signal };
