@@ -19,7 +19,7 @@ def test_package(tmp_path, suite):
         run("node", tests, timeout=300, env=environment(NODE_ADDRESS=site.addresses["a"]))
 
 
-@pytest.mark.parametrize("suite", ["slots", "enqueue"])
+@pytest.mark.parametrize("suite", ["slots", "enqueue", "close"])
 def test_against_a_mock_node(suite):
     tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
     run("node", tests, timeout=300)

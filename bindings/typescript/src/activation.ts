@@ -18,6 +18,8 @@ export class Activation {
   unloaded?: Uint8Array;
   interrupted = false;
   discarded = false;
+  /** It was discarded without a handoff, so no other node may get its unsent messages. */
+  revoked = false;
   /** A durable turn has failed, so this instance's state must never be saved. */
   rolledBack = false;
   /** It is waiting for the slot, or using it. */
@@ -86,7 +88,9 @@ export class Activation {
   cancel(discard: boolean): void {
     const { durable, definition } = this.type;
     const onlyCopy = !durable && definition.state && (this.journal ?? this.unloaded);
-    if (discard && !this.#dormant && (this.#running.length || onlyCopy)) {
+    const handedOff = this.#dormant || this.host.released && !this.#running.length;
+    this.revoked ||= discard && !handedOff;
+    if (discard && !handedOff && (this.#running.length || onlyCopy)) {
       this.host.loss ??= `${this.label} was dropped, because the session ended or the node `
         + "gave up on it; see the node's log";
     }

@@ -17,6 +17,10 @@ export class Answers {
     return this.#bytes + this.session.overdrawnBytes > BACKLOG_BYTES;
   }
 
+  get waiting(): boolean {
+    return this.#queue.size > 0;
+  }
+
   send(envelope: Envelope): void {
     const { session } = this;
     if (!this.#queue.size && session.spend(envelope, session.state === "ended", true)) return;
@@ -28,6 +32,18 @@ export class Answers {
   /** Resolves once the answers so far are sent, or the session has ended. */
   sent(): Promise<void> {
     return this.#queue.size ? new Promise((done) => this.#queue.add(done)) : Promise.resolve();
+  }
+
+  /** Removes the waiting answers. Their reply ports are valid at any node. */
+  takeUnsent(): Envelope[] {
+    const unsent: Envelope[] = [];
+    for (const item of this.#queue) {
+      if (typeof item === "function") item();
+      else unsent.push(item.envelope);
+    }
+    this.#queue.clear();
+    this.#bytes = 0;
+    return unsent;
   }
 
   drain(): void {

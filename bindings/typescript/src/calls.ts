@@ -1,3 +1,4 @@
+import { DAY_MS } from "./checks.js";
 import type { Warn } from "./dialer.js";
 import { ClosedError, ShardbusError, UndeliveredError } from "./errors.js";
 import { Numbered } from "./numbered.js";
@@ -15,7 +16,6 @@ export const MAX_QUEUED = 65_536;
 export const MAX_QUEUED_BYTES = 256 << 20;
 const REPORT_GRACE_MS = 100; // the node's own error says more than a local timeout
 const HEAD_BYTES = 8192; // more than any envelope has beside its payload
-const GOODBYE_MS = 2000;
 
 const RESERVED_TYPES = new Map([
   [WATCH_TYPE, { feature: "calls", text: "has no watches; upgrade it to 0.3.0" }],
@@ -30,6 +30,8 @@ export interface Message {
   headers: Headers | null;
   /** An earlier attempt may have taken effect, so only a node that deduplicates may get it. */
   repeats?: boolean;
+  /** The activation that sends it. */
+  origin?: { readonly host: { readonly session: Session }; readonly revoked: boolean };
 }
 
 interface Call extends Timed<Call> {
@@ -44,8 +46,13 @@ interface Call extends Timed<Call> {
   reject(error: unknown): void;
 }
 
-/** Sends tells and asks in order as credit allows, and ends each exactly once. */
+/**
+ * Sends tells and asks in order as credit allows, and ends each exactly once. It uses a new session
+ * only once the previous one has been acknowledged or has ended, so the order holds across nodes.
+ */
 export class Calls {
+  /** Counts the sessions that their nodes have begun to close. */
+  drains = 0;
   readonly #queued = new Set<Call>();
   readonly #open = new Numbered<Call>();
   readonly #changed = new Condition();
@@ -53,9 +60,9 @@ export class Calls {
   readonly #timeouts = new Timeouts<Call>((call) => this.#expire(call));
   readonly #graces = new Timeouts<Call>((call) => this.#giveUp(call));
   #session?: Session; // unless it takes no new messages
+  #carrier?: Session; // it has calls that those of another session could overtake
   #queuedBytes = 0;
   #numbers = 0;
-  #polls = 0; // the open asks of watches, which any node can continue
   #stopped?: ShardbusError;
 
   constructor(private readonly warn: Warn) {}
@@ -110,8 +117,21 @@ export class Calls {
     this.#stopped = new ClosedError();
   }
 
-  failQueued(error: ShardbusError): void {
-    for (const call of this.#queued) this.#fail(call, error);
+  get unsent(): number {
+    return this.#queued.size;
+  }
+
+  get unconfirmedTells(): number {
+    return this.#tells.sent - this.#tells.settled;
+  }
+
+  /** Resolves once no call is waiting to be sent. */
+  async sent(): Promise<void> {
+    await this.#changed.until(() => !this.#queued.size, DAY_MS);
+  }
+
+  failQueued(error: ShardbusError, spares?: (message: Message) => boolean): void {
+    for (const call of this.#queued) if (!spares?.(call.message)) this.#fail(call, error);
     this.#changed.notify();
   }
 
@@ -143,21 +163,42 @@ export class Calls {
     this.#changed.notify();
   }
 
-  /** The node is shutting down: new calls wait for another, and it may still answer the rest. */
-  async nodeLeaves(session: Session): Promise<void> {
-    this.#session = undefined;
-    await this.#changed.until(() => session.state === "ended"
-      || this.#open.size === this.#polls && this.#tells.settled === this.#tells.sent, GOODBYE_MS);
-    session.leave(new ShardbusError("unreachable", `${session.endpoint} is shutting down`));
+  /** New calls wait for another session. This one may still answer its asks. */
+  draining(session: Session): void {
+    if (this.#session === session) this.#session = undefined;
+    this.drains++;
   }
 
-  closed(why: ShardbusError): void {
-    this.#session = undefined;
-    const lost = this.#tells.sessionLost(why.message);
-    if (lost) this.warn(`${lost} tells may be lost, because the session ended: ${why.message}`);
+  acknowledged(session: Session): void {
+    if (this.#carrier !== session) return;
+    this.#carrier = undefined;
+    this.#tells.settleAll();
+    this.#drain();
+  }
+
+  /** Waits for a session's tells and asks, except those of watches, which any node can continue. */
+  async answered(session: Session, timeoutMs: number): Promise<void> {
+    const asks = this.#openOn(session).filter(({ message }) => message.type !== WATCH_TYPE);
+    await this.#changed.until(() => {
+      while (asks.length && !this.#open.get(asks.at(-1)!.number)) asks.pop();
+      return !asks.length && (this.#carrier !== session || !this.unconfirmedTells);
+    }, timeoutMs);
+  }
+
+  closed(session: Session, why: ShardbusError): void {
+    if (this.#session === session) this.#session = undefined;
+    if (this.#carrier === session) {
+      this.#carrier = undefined;
+      const lost = this.#tells.sessionLost(why.message);
+      if (lost) this.warn(`${lost} tells may be lost, because the session ended: ${why.message}`);
+    }
     const error = new ShardbusError("unknown_outcome", `the session ended: ${why.message}`);
-    for (const call of this.#open.values()) this.#fail(call, error);
-    this.#changed.notify();
+    for (const call of this.#openOn(session)) this.#fail(call, error);
+    this.#drain();
+  }
+
+  #openOn(session: Session): Call[] {
+    return this.#open.values().filter(({ sentOn }) => sentOn === session);
   }
 
   #enqueue(call: Call): void {
@@ -182,8 +223,11 @@ export class Calls {
   /** Returns false if the call has to wait. */
   #send(call: Call, timeLeftMs: number): boolean {
     const session = this.#session;
-    if (!session) return false;
-    const { type, id, method, headers, payload } = call.message;
+    if (!session || (this.#carrier ??= session) !== session) return false;
+    const { type, id, method, payload } = call.message;
+    // The numbers of activations and turns would name others at this node.
+    const headers = hasMoved(call.message, session)
+      ? { ...call.message.headers, $act: undefined, $chain: undefined } : call.message.headers;
     const envelope: Envelope = call.isAsk
       ? [Kind.ask, GREETED, call.number, type, id, method, null, null, timeLeftMs, 0, headers,
         payload]
@@ -194,7 +238,6 @@ export class Calls {
     else if (call.isAsk) {
       this.#dequeue(call);
       this.#open.add(call);
-      if (type === WATCH_TYPE) this.#polls++;
       call.sentOn = session;
     } else {
       this.#tells.sent++;
@@ -217,7 +260,9 @@ export class Calls {
   }
 
   #notSent({ isAsk, message }: Call): ShardbusError {
-    const why = this.#session ? "the node is applying backpressure" : "no node is connected";
+    const why = !this.#session ? "no node is connected"
+      : this.#carrier?.drained ? `${this.#carrier.endpoint} is still passing on earlier calls`
+      : "the node is applying backpressure";
     return new ShardbusError(isAsk ? "expired" : "overloaded",
       `${message.type}.${message.method} was not sent in time because ${why}; try again later`);
   }
@@ -241,7 +286,6 @@ export class Calls {
 
   #forget(call: Call): void {
     if (!this.#open.delete(call.number)) this.#dequeue(call);
-    else if (call.message.type === WATCH_TYPE) this.#polls--;
     Timeouts.remove(call);
     call.unlisten?.();
   }
@@ -261,6 +305,10 @@ function missingFeature({ message, sentOn }: Call,
   return new ShardbusError("version_mismatch", `the node ${sentOn.endpoint} ${needed.text}`);
 }
 
+function hasMoved({ origin }: Message, session: Session): boolean {
+  return !!origin && origin.host.session !== session;
+}
+
 function objectionOf(session: Session, message: Message,
                      envelope: Envelope): ShardbusError | undefined {
   const { limits, features } = session.welcome;
@@ -271,6 +319,9 @@ function objectionOf(session: Session, message: Message,
       || message.id.length > (limits?.id_bytes ?? Infinity)) {
     return new ShardbusError("too_large", `a message of ${encode(envelope).length} bytes exceeds `
       + `the node's limits ${JSON.stringify(limits)}`);
+  }
+  if (message.origin?.revoked && hasMoved(message, session)) { // its own node would refuse it
+    return new ShardbusError("stale_owner", "the sending entity has been replaced; stop its work");
   }
   if (message.repeats && !features?.includes("lifecycle")) {
     return new ShardbusError("config_mismatch", `${session.endpoint} is too old to deduplicate`);

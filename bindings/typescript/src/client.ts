@@ -7,8 +7,8 @@ import { ClosedError } from "./errors.js";
 import { escaping } from "./log.js";
 import { type PageOptions, query, type QueryOptions, type Row, storedIds } from "./queries.js";
 import { Reads } from "./reads.js";
+import { leaveAfterGoodbye } from "./release-0-3.js";
 import { completePolicy, type RetryPolicy } from "./retry.js";
-import type { Session } from "./session.js";
 import { Kind } from "./wire.js";
 import type { ValueOf } from "./shape.js";
 
@@ -40,15 +40,16 @@ export class Client implements AsyncDisposable {
 
   private constructor(addresses: string | readonly string[], options: ClientOptions) {
     const calls = this.#calls = new Calls(escaping(options.warn));
-    const hello = { role: "client", features: ["lifecycle", "calls", "enqueue"] };
-    let current: Session;
+    const hello = { role: "client", features: ["lifecycle", "calls", "enqueue", "close"] };
     this.#dialer = new Dialer(addresses, options, hello, {
-      opened: (session) => calls.opened(current = session),
-      received: (envelope) => {
-        if (envelope[0] === Kind.goodbye) void calls.nodeLeaves(current);
+      opened: (session) => calls.opened(session),
+      received: (session, envelope) => {
+        if (envelope[0] === Kind.goodbye) void leaveAfterGoodbye(session, calls);
         else calls.received(envelope);
       },
-      closed: (why) => calls.closed(why),
+      draining: (session) => calls.draining(session),
+      acknowledged: (session) => calls.acknowledged(session),
+      closed: (session, why) => calls.closed(session, why),
     });
     this.#route = {
       reads: new Reads(calls, this.#dialer),

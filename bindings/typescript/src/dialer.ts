@@ -32,15 +32,19 @@ export interface ConnectOptions {
   warn?: Warn;
 }
 
-/** Keeps one session open, trying the addresses in turn. */
+/** Keeps one session open beside those that are closing, trying the addresses in turn. */
 export class Dialer {
   /** Set while every address refuses for a reason that a retry does not cure. */
   refusal?: ShardbusError;
   readonly #addresses: Address[];
-  readonly #hello: object;
+  #hello: object;
   readonly #stopped = new AbortController();
   #keys: Curve[];
+  readonly #sessions = new Set<Session>();
   #session?: Session;
+  #running?: Promise<void>;
+  #needed?: () => boolean;
+  #followsDrain = false;
   #hadSession = false;
   #started?: (error?: ShardbusError) => void;
   /** Why there is no session, by address. */
@@ -55,6 +59,7 @@ export class Dialer {
     this.#keys = loadKeys(options.clientKey, options.serverKey);
     this.#hello = {
       ...hello, version: [1, 0], sender: randomInt(1, 2 ** 48), max_batch: 256,
+      addresses: new Set(this.#addresses.map(endpointOf)).size,
       cluster: check.text("cluster", options.cluster ?? "", 0, 64),
       name: check.text("name", options.name ?? "", 0, 64),
     };
@@ -64,7 +69,7 @@ export class Dialer {
   async start(): Promise<void> {
     const timeoutMs = check.duration("timeoutMs", this.options.timeoutMs ?? 5000);
     const first = new Promise<ShardbusError | undefined>((done) => this.#started = done);
-    void this.#run();
+    this.#running = this.#run();
     try {
       const error = await within(first, timeoutMs, this.options.signal, () => this.#whyNot());
       if (error) throw error;
@@ -74,15 +79,29 @@ export class Dialer {
     }
   }
 
-  /** Lets the current session go on, but starts no other. */
-  stopReconnecting(): void {
-    this.#stopped.abort();
-    if (this.#session?.state === "handshake") this.close();
+  /**
+   * Lets the sessions go on, but starts another only if it is `needed`, with these changes to its
+   * HELLO. Resolves once every session has ended or is closing, and no other will follow.
+   */
+  async windDown(needed: () => boolean, changes: object): Promise<void> {
+    this.#needed = needed;
+    this.#hello = { ...this.#hello, ...changes };
+    const session = this.#session;
+    // After a DRAIN, the next node is likely to have sent work in answer to the HELLO.
+    if (session?.state === "handshake" && !this.#followsDrain) session.leave(new ClosedError());
+    const isIdle = !session || session.state === "ended" || session.drained;
+    if (!isIdle || this.#continues()) await this.#running;
   }
 
   close(): void {
     this.#stopped.abort();
-    this.#session?.leave(new ClosedError());
+    // Newest first, or the end of a closing session would send waiting calls to its successor.
+    for (const session of [...this.#sessions].reverse()) session.leave(new ClosedError());
+  }
+
+  #continues(): boolean {
+    if (this.#needed?.() === false) this.#stopped.abort();
+    return !this.#stopped.signal.aborted;
   }
 
   #whyNot(): ShardbusError {
@@ -94,32 +113,46 @@ export class Dialer {
 
   async #run(): Promise<void> {
     const { signal } = this.#stopped;
-    for (let backoff = 50; !signal.aborted; backoff = Math.min(2 * backoff, 1000)) {
-      let pause = 0;
-      for (const [index, address] of this.#addresses.entries()) {
-        const { error, opened, retryAfterMs } = await this.#tryAddress(address);
-        if (signal.aborted) return;
-        if (this.#hadSession && this.#failures.get(address)?.message !== error.message) {
-          escaping(this.options.warn)(`reconnecting after ${error.message}`);
-        }
-        this.#failures.set(address, error);
-        if (opened) { // a whole new round follows, whatever the others answered before
-          this.#addresses.push(...this.#addresses.splice(0, index + 1));
-          backoff = 50;
-          pause = this.#addresses.length > 1 ? 0 : retryAfterMs ?? 0;
-          break;
-        }
-        pause = Math.max(pause, retryAfterMs ?? 0);
-      }
+    for (let backoff = 50; this.#continues(); backoff = Math.min(2 * backoff, 1000)) {
+      const { opened, drained, retryAfterMs = 0 } = await this.#tryRound();
+      if (signal.aborted) return;
+      if (opened) backoff = 50;
+      if (drained) continue;
       const errors = [...this.#failures.values()];
       const refused = errors.every(({ retry }) => retry === "no");
       if (refused) this.#started?.(this.#whyNot());
       // A node that has stopped may start again.
       this.refusal = refused && errors.length === this.#addresses.length
         && errors.every(({ code }) => code !== "stopped") ? this.#whyNot() : undefined;
-      pause = Math.max(pause, backoff * (0.5 + Math.random() / 2));
+      const pause = Math.max(retryAfterMs, backoff * (0.5 + Math.random() / 2));
       await sleep(pause, undefined, { signal }).catch(() => undefined);
     }
+  }
+
+  /** Ends when a session that has opened is retired, or when every address has failed. */
+  async #tryRound(): Promise<Omit<Ending, "error">> {
+    let retryAfterMs = 0;
+    for (const [index, address] of this.#addresses.entries()) {
+      const ending = await this.#tryAddress(address);
+      if (!this.#continues()) break;
+      if (!ending.drained) this.#noteFailure(address, ending.error);
+      if (ending.opened) { // a whole new round follows, whatever the others answered before
+        this.#addresses.push(...this.#addresses.splice(0, index + 1));
+        this.#followsDrain = !!ending.drained;
+        return this.#addresses.length > 1 ? { ...ending, retryAfterMs: 0 } : ending;
+      }
+      // The advice of a leaving node says nothing about its successor at that address.
+      if (this.#followsDrain && ending.error.code === "not_ready") continue;
+      retryAfterMs = Math.max(retryAfterMs, ending.retryAfterMs ?? 0);
+    }
+    return { opened: false, retryAfterMs };
+  }
+
+  #noteFailure(address: Address, error: ShardbusError): void {
+    if (this.#hadSession && this.#failures.get(address)?.message !== error.message) {
+      escaping(this.options.warn)(`reconnecting after ${error.message}`);
+    }
+    this.#failures.set(address, error);
   }
 
   async #tryAddress(address: Address): Promise<Ending> {
@@ -181,9 +214,9 @@ export class Dialer {
 
   #trySession(address: Address, curve: Curve | undefined): Promise<Ending> {
     this.#stopped.signal.throwIfAborted();
-    this.#session = new Session(endpointOf(address), curve, this.#hello, {
+    const session: Session = this.#session = new Session(endpointOf(address), curve, this.#hello, {
       ...this.events,
-      opened: (session) => {
+      opened: () => {
         this.events.opened(session);
         this.#hadSession = true;
         this.#failures.clear();
@@ -191,6 +224,8 @@ export class Dialer {
         this.#started?.();
       },
     });
-    return this.#session.ended;
+    this.#sessions.add(session);
+    void session.ended.then(() => this.#sessions.delete(session));
+    return session.retired;
   }
 }

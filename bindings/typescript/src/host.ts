@@ -5,6 +5,7 @@ import type { Warn } from "./dialer.js";
 import type { EntityType } from "./entity-type.js";
 import { Numbered } from "./numbered.js";
 import { Parts } from "./parts.js";
+import { finishLimitMs } from "./release-0-3.js";
 import { Reports } from "./reports.js";
 import { type Notice, Sender } from "./sender.js";
 import type { Session } from "./session.js";
@@ -33,6 +34,8 @@ export class Host {
   loss?: string;
   /** The worker is stopping, and gives back the calls that it has not started. */
   returning = false;
+  /** The node has taken all entities back. */
+  released = false;
   /** The clock of a node that was started for testing, in Unix milliseconds. */
   testTime?: number;
   readonly #activations = new Map<number, Activation>();
@@ -41,6 +44,7 @@ export class Host {
   readonly #received: Credit = [0, 0];
   readonly #unfinished: Credit = [0, 0];
   #granted = WINDOW;
+  #returnTimer?: NodeJS.Timeout;
   readonly #unfollow?: () => void;
 
   constructor(readonly session: Session, calls: Calls,
@@ -91,9 +95,14 @@ export class Host {
   }
 
   /** Running handlers finish, but nothing that they do has an effect. */
-  closed(): void {
+  dropEntities(): void {
     for (const activation of this.#activations.values()) activation.cancel(true);
     this.sender.wake();
+  }
+
+  closed(): void {
+    this.dropEntities();
+    clearTimeout(this.#returnTimer);
     this.#unfollow?.();
   }
 
@@ -101,7 +110,16 @@ export class Host {
     return [...this.#activations.values()].flatMap(({ unfinished }) => unfinished);
   }
 
-  returnUnstarted(): void {
+  /** Asks the node to take the entities back. Calls start for half of the stop's timeout. */
+  leave(timeoutMs: number): void {
+    this.loss = undefined;
+    if (this.released) return;
+    this.session.send(Kind.offer, []);
+    this.#returnTimer = setTimeout(() => this.#returnUnstarted(),
+      Math.min(timeoutMs / 2, finishLimitMs(this.session)));
+  }
+
+  #returnUnstarted(): void {
     this.returning = true;
     for (const activation of this.#activations.values()) activation.advance();
   }

@@ -23,12 +23,15 @@ export class Reads {
     const deadline = performance.now() + timeoutMs;
     for (;;) {
       const left = Math.max(1, Math.floor(deadline - performance.now()));
+      const { drains } = this.calls;
       try {
         return await this.calls.submit(message, true, left === Infinity ? POLL_MS : left, signal);
       } catch (error) {
         if (!isTransient(error)) throw error;
         const { refusal } = this.dialer;
         if (refusal) throw refusal;
+        const hasMoved = this.calls.drains !== drains && !error.retryAfterMs;
+        if (hasMoved && performance.now() < deadline) continue;
         const pause = Math.max(PAUSE_MS, advisedPause(error, deadline - performance.now()));
         if (performance.now() + pause + PAUSE_MS >= deadline) throw error;
         await within(new Promise(() => undefined), pause, signal, () => undefined);

@@ -150,7 +150,7 @@ export class Sender {
   }
 
   #overflows({ type, id }: Message): boolean {
-    return this.#overflowing.some(
+    return !this.session.drained && this.#overflowing.some(
       (notice) => notice[0] === type && (!notice[1] || Buffer.compare(notice[1], id) === 0));
   }
 
@@ -167,9 +167,9 @@ export class Sender {
     });
   }
 
-  /** Activation numbers mean nothing in another session. */
+  /** After a lost session, other instances of its entities may be running already. */
   #submit(...call: Parameters<Calls["submit"]>): ReturnType<Calls["submit"]> {
-    return this.session.state === "open" ? this.calls.submit(...call)
+    return this.session.state === "open" || this.session.drained ? this.calls.submit(...call)
       : Promise.reject(new ShardbusError("stale_owner", "the worker has lost its session"));
   }
 }

@@ -1,3 +1,4 @@
+import { CloseHandshake } from "./close-handshake.js";
 import { Connection, type HandshakeFault } from "./connection.js";
 import { ShardbusError } from "./errors.js";
 import type { Curve } from "./keys.js";
@@ -10,16 +11,22 @@ export interface SessionEvents {
   /** May throw a ShardbusError to decline the node. */
   opened(session: Session): void;
   /** Gets every envelope of an open session, after the session itself has acted on it. */
-  received(envelope: Envelope, size: number): void;
+  received(session: Session, envelope: Envelope, size: number): void;
+  /** FIN is sent, so no call or reply may follow. Another session may open beside this one. */
+  draining(session: Session): void;
+  /** FIN_ACK has come. */
+  acknowledged(session: Session): void;
   /** Comes with each periodic PING. */
   ticked?(): void;
   /** Only follows `opened`. */
-  closed(why: ShardbusError): void;
+  closed(session: Session, why: ShardbusError): void;
 }
 
 export interface Ending {
   error: ShardbusError;
   opened: boolean;
+  /** The node has sent DRAIN, so nothing has failed. */
+  drained?: boolean;
   fault?: HandshakeFault;
   retryAfterMs?: number;
 }
@@ -27,6 +34,8 @@ export interface Ending {
 /** One handshake and what lasts as long: liveness, the worker's lease and the credit to send. */
 export class Session {
   readonly ended: Promise<Ending>;
+  /** Resolves when the next session is needed: at DRAIN, or else at the end. */
+  readonly retired: Promise<Ending>;
   state: "handshake" | "open" | "ended" = "handshake";
   welcome: Welcome = { session: 0, credit: [0, 0] };
   readonly connection: Connection;
@@ -34,7 +43,17 @@ export class Session {
   readonly #credit: Credit = [0, 0];
   readonly #spent: Credit = [0, 0];
   readonly #pings: { sent: number; answered?: () => void }[] = [];
+  readonly #close = new CloseHandshake({
+    drain: () => {
+      this.send(Kind.fin);
+      this.events.draining(this);
+      this.#retire({ error: this.#unreachable("it is draining"), opened: true, drained: true });
+    },
+    acknowledged: () => this.events.acknowledged(this),
+    done: () => this.leave(this.#unreachable("the node has closed the session")),
+  });
   #resolve!: (ending: Ending) => void;
+  #retire!: (ending: Ending) => void;
   #timer: NodeJS.Timeout;
   #silentMs = 0;
   #leasedAt = this.#began;
@@ -42,6 +61,7 @@ export class Session {
   constructor(readonly endpoint: string, curve: Curve | undefined, hello: object,
               private readonly events: SessionEvents) {
     this.ended = new Promise((resolve) => this.#resolve = resolve);
+    this.retired = Promise.race([this.ended, new Promise<Ending>((done) => this.#retire = done)]);
     this.connection = new Connection(endpoint, curve, {
       received: (envelope, size) => this.#receive(envelope, size),
       broken: (why, fault) => this.end(this.#unreachable(why), { fault }),
@@ -53,6 +73,11 @@ export class Session {
     };
     this.#timer = setInterval(sendHello, HELLO_INTERVAL_MS);
     sendHello();
+  }
+
+  /** Whether the node has sent DRAIN. It stays true after the end. */
+  get drained(): boolean {
+    return this.#close.begun;
   }
 
   get payloadLimit(): number {
@@ -118,7 +143,7 @@ export class Session {
     this.state = "ended";
     clearInterval(this.#timer);
     this.connection.close(false);
-    if (opened) this.events.closed(error);
+    if (opened) this.events.closed(this, error);
     this.#resolve({ error, opened, ...details });
   }
 
@@ -142,8 +167,8 @@ export class Session {
       const ping = this.#pings.shift();
       this.#leasedAt = ping?.sent ?? this.#leasedAt;
       ping?.answered?.();
-    }
-    if (this.state === "open") this.events.received(envelope, size);
+    } else if (kind >= Kind.drain && kind <= Kind.done) this.#close.received(kind);
+    if (this.state === "open") this.events.received(this, envelope, size);
   }
 
   #grant([envelopes, bytes]: Credit): void {

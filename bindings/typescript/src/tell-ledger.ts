@@ -1,12 +1,12 @@
 import { type ShardbusError, UndeliveredError } from "./errors.js";
 import type { Session } from "./session.js";
 
-/** Counts the tells that were sent and that no PONG has confirmed yet. */
+/** Counts the tells that were sent and that no PONG or FIN_ACK has confirmed yet. */
 export class TellLedger {
   sent = 0;
   /** Of those, how many are confirmed or lost. */
   settled = 0;
-  #pinging = false;
+  #pinging?: Session;
   #lost = 0;
   #whyLost = "";
   #refusal?: ShardbusError;
@@ -16,16 +16,22 @@ export class TellLedger {
   /** Keeps one PING under way while tells are unconfirmed. */
   confirm(session: Session): void {
     if (this.#pinging || this.settled === this.sent) return;
-    this.#pinging = true;
+    this.#pinging = session;
     process.nextTick(() => { // behind the rest of a burst
       const sent = this.sent;
       session.ping(() => {
+        if (this.#pinging !== session) return; // its FIN_ACK came first
         this.settled = sent;
-        this.#pinging = false;
+        this.#pinging = undefined;
         this.confirm(session);
         this.changed();
       });
     });
+  }
+
+  settleAll(): void {
+    this.settled = this.sent;
+    this.#pinging = undefined;
   }
 
   refused(error: ShardbusError): void {
@@ -37,8 +43,7 @@ export class TellLedger {
     const lost = this.sent - this.settled;
     this.#lost += lost;
     this.#whyLost = why;
-    this.settled = this.sent;
-    this.#pinging = false;
+    this.settleAll();
     return lost;
   }
 

@@ -132,7 +132,7 @@ export class TurnRoute implements Route {
         `${activation.label} has been replaced; stop the work of this instance`);
     }
     const $act = running || activation.type.durable ? activation.number : undefined;
-    return { ...message, headers: { ...message.headers, ...more, $act } };
+    return { ...message, headers: { ...message.headers, ...more, $act }, origin: activation };
   }
 
   #chain(): Link[] {

@@ -10,14 +10,13 @@ import { Host, WINDOW } from "./host.js";
 import { escaping } from "./log.js";
 import { PauseWatch } from "./pause-watch.js";
 import { describeProcess } from "./process.js";
+import { leaveAfterGoodbye } from "./release-0-3.js";
 import type { Session } from "./session.js";
 import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
 
 const FEATURES = ["lifecycle", "durable", "transfer", "pressure", "calls", "patches", "workers",
-  "clock", "slots", "enqueue"];
-// How long a stopping worker starts handlers. Its timeout is for those that are running then.
-const FINISH_MS = 2000;
+  "clock", "slots", "enqueue", "close"];
 const STOP_MS = 10_000;
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 
@@ -31,9 +30,13 @@ export class Worker implements AsyncDisposable {
   readonly #maxPauseMs: number;
   readonly #lostStates = new Map<string, number>();
   readonly #stopBegan = new AbortController();
+  /** One for each open session. All but the newest are closing, and have no entities. */
+  readonly #hosts = new Map<Session, Host>();
+  /** What a closing session had no credit for. */
+  #unsentAnswers: Envelope[] = [];
   #pauses?: PauseWatch;
-  #host?: Host;
-  #released = false; // the node has taken all entities back
+  /** The stop's timeout, and all hosts that have taken part in it. */
+  #leaving?: { timeoutMs: number; hosts: Host[] };
   #stopping?: Promise<void>;
 
   /** Resolves once a node has accepted the worker. It starts at a random one of the addresses. */
@@ -65,9 +68,11 @@ export class Worker implements AsyncDisposable {
     };
     this.#dialer = new Dialer(addresses, options, hello, {
       opened: (session) => this.#opened(session),
-      received: (envelope, size) => this.#received(envelope, size),
+      received: (session, envelope, size) => this.#received(session, envelope, size),
+      draining: (session) => this.#draining(session),
+      acknowledged: (session) => this.#calls.acknowledged(session),
       ticked: () => this.#pauses?.tick(),
-      closed: (why) => this.#closed(why),
+      closed: (session, why) => this.#closed(session, why),
     });
   }
 
@@ -75,7 +80,7 @@ export class Worker implements AsyncDisposable {
    * Finishes running handlers, hands the entities and their states back, and disconnects. If that
    * makes no progress for `timeoutMs` (default 10000), it disconnects and rejects with `timeout`.
    * It rejects with `unknown_outcome` if an entity could not be saved or was dropped meanwhile.
-   * Messages that have not started after 2 s, or half the timeout, go back to the node.
+   * Messages that have not started after half the timeout go back to the node.
    * States that no other host takes are not an error; see `lostStates`.
    */
   stop({ timeoutMs = STOP_MS }: { timeoutMs?: number } = {}): Promise<void> {
@@ -108,26 +113,50 @@ export class Worker implements AsyncDisposable {
 
   async #leave(timeoutMs: number): Promise<void> {
     this.#stopBegan.abort();
-    this.#dialer.stopReconnecting();
-    const host = this.#host;
+    const hosts = [...this.#hosts.values()];
+    this.#leaving = { timeoutMs, hosts };
+    for (const host of hosts) host.leave(timeoutMs);
+    let dialing = true;
+    void this.#dialer.windDown(() => {
+      this.#calls.stop(); // no handler will run again, and tasks must not prolong the stop
+      return this.#hasUnsent;
+    }, { types: [], behaviours: {} }).then(() => {
+      dialing = false;
+      this.#changed.notify();
+    });
     try {
-      if (!host) return;
-      host.loss = undefined;
-      host.session.send(Kind.offer, []);
-      const done = () => this.#released || !this.#host;
-      const finishMs = Math.min(FINISH_MS, timeoutMs / 2);
-      if (!await this.#changed.until(done, finishMs)) host.returnUnstarted();
-      for (let before = host.progress; ; before = host.progress) {
-        if (await this.#changed.until(done, timeoutMs)) break;
-        if (host.progress === before) throw this.#giveUp(host.unfinished, timeoutMs);
-      }
-      let confirmed = false;
-      void host.answers.sent().then(() => host.session.ping(() => confirmed = true));
-      await this.#changed.until(() => confirmed || !this.#host, timeoutMs);
-      if (host.loss !== undefined) throw new ShardbusError("unknown_outcome", host.loss);
+      await this.#whileProgressing(() => !dialing && !this.#hosts.size, hosts, timeoutMs);
+      this.#checkHandoff(hosts, timeoutMs);
     } finally {
       this.#calls.stop();
       this.#dialer.close();
+      this.#calls.failQueued(new ClosedError());
+    }
+  }
+
+  get #hasUnsent(): boolean {
+    return this.#calls.unsent > 0 || this.#unsentAnswers.length > 0
+      || [...this.#hosts.values()].some(({ answers }) => answers.waiting);
+  }
+
+  async #whileProgressing(done: () => boolean, hosts: Host[], timeoutMs: number): Promise<void> {
+    const progress = () => hosts.reduce((sum, host) => sum + host.progress, 0);
+    for (let before = -1; !done() && progress() !== before;) {
+      before = progress();
+      await this.#changed.until(() => done() || progress() !== before, timeoutMs);
+    }
+  }
+
+  /** A close that only lacks the node's last answer has lost nothing. */
+  #checkHandoff(hosts: Host[], timeoutMs: number): void {
+    const stuck = [...this.#hosts.values()].find(({ released }) => !released);
+    if (stuck) throw this.#giveUp(stuck.unfinished, timeoutMs);
+    for (const { loss } of hosts) {
+      if (loss !== undefined) throw new ShardbusError("unknown_outcome", loss);
+    }
+    if (this.#hasUnsent || this.#calls.unconfirmedTells) {
+      throw new ShardbusError("timeout", `after ${timeoutMs} ms no node has accepted the worker's `
+        + "last replies and messages; raise timeoutMs, or give it another node's address");
     }
   }
 
@@ -140,10 +169,18 @@ export class Worker implements AsyncDisposable {
     return new ShardbusError("timeout", text);
   }
 
-  #release(lost: Record<string, number>): void {
-    this.#released = true;
+  /** The node has answered the empty OFFER. The session ends once all is sent and confirmed. */
+  async #release(host: Host, lost: Record<string, number>): Promise<void> {
+    const { session } = host;
+    host.released = true;
     for (const [type, count] of Object.entries(lost)) this.#lostStates.set(type, count);
     if (Object.keys(lost).length) this.#warn(this.#describeLoss());
+    if (session.drained) return; // DONE ends it
+    this.#calls.stop();
+    await Promise.all([host.answers.sent(), this.#calls.sent()]);
+    session.ping(() => {
+      if (!session.drained) session.leave(new ClosedError());
+    });
   }
 
   #describeLoss(): string {
@@ -162,32 +199,51 @@ export class Worker implements AsyncDisposable {
         `${session.endpoint} lacks the ${feature} feature; upgrade the node`);
     }
     this.#pauses = new PauseWatch(session.welcome.ping_ms ?? 0, this.#maxPauseMs);
-    this.#host = new Host(session, this.#calls, this.#types, this.#warn);
+    const host = new Host(session, this.#calls, this.#types, this.#warn);
+    this.#hosts.set(session, host);
+    for (const answer of this.#unsentAnswers.splice(0)) host.answers.send(answer);
     this.#calls.opened(session);
+    if (this.#leaving) {
+      this.#leaving.hosts.push(host);
+      host.leave(this.#leaving.timeoutMs);
+    }
   }
 
-  #received(envelope: Envelope, size: number): void {
-    if (!this.#host) return;
-    this.#host.received(envelope, size); // first, so that replies get new credit before calls do
+  #received(session: Session, envelope: Envelope, size: number): void {
+    const host = this.#hosts.get(session)!;
+    host.received(envelope, size); // first, so that replies get new credit before calls do
     this.#calls.received(envelope);
     if (envelope[0] === Kind.goodbye) {
-      if (this.#stopping) this.#release((envelope[3] ?? {}) as Record<string, number>);
-      else void this.#calls.nodeLeaves(this.#host.session);
+      if (this.#leaving) void this.#release(host, (envelope[3] ?? {}) as Record<string, number>);
+      else void leaveAfterGoodbye(session, this.#calls);
     }
     this.#changed.notify();
   }
 
-  #closed(cause: ShardbusError): void {
-    const pause = cause instanceof ClosedError ? undefined : this.#pauses?.explain();
+  #draining(session: Session): void {
+    const host = this.#hosts.get(session)!;
+    this.#calls.draining(session);
+    this.#unsentAnswers = host.answers.takeUnsent();
+    host.released = true;
+    host.dropEntities();
+  }
+
+  #closed(session: Session, cause: ShardbusError): void {
+    const host = this.#hosts.get(session)!;
+    const expected = cause instanceof ClosedError || session.drained;
+    const pause = expected ? undefined : this.#pauses?.explain();
     const why = pause ? new ShardbusError(cause.number, `${cause.text}: ${pause}`) : cause;
     if (pause) this.#warn(`the session ended: ${pause}`);
-    if (this.#stopping && !this.#released) {
+    if (this.#leaving && !host.released) {
       this.#warn(`the session ended before all entities were handed back: ${why.message}`);
     }
-    this.#host?.closed();
-    this.#host = undefined;
-    this.#calls.closed(why);
-    this.#calls.failQueued(new ShardbusError("stale_owner", `the session ended: ${why.message}`));
+    host.closed();
+    this.#hosts.delete(session);
+    this.#calls.closed(session, why);
+    if (!session.drained) {
+      this.#calls.failQueued(new ShardbusError("stale_owner", `the session ended: ${why.message}`),
+        ({ origin }) => !!origin?.host.session.drained);
+    }
     this.#changed.notify();
   }
 }
