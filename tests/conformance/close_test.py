@@ -101,18 +101,22 @@ def test_new_asks_go_to_the_next_node_while_forwarded_ones_stay_open(switch):
     switch.finish()
 
 
-def test_tells_do_not_overtake_those_that_the_old_node_has_yet_to_read(switch):
+def test_tells_do_not_overtake_those_that_the_old_node_has_yet_to_read(switch, name):
     target = Target(switch.runner, switch.connect())
     switch.old.flowing.clear()
     for number in range(10):
         target.call("tell", "note", number, count=1)
     switch.begin()
     switch.new.expect(WELCOME)
+    later = []
     for number in range(10, 20):
-        target.call("tell", "note", number, count=1)
+        later.append(target.start("tell", "note", number, count=1))
+        if name != "typescript":  # its tell resolves only once it is sent, but starts in order
+            later[-1].result(PATIENCE)
     flushed = switch.runner.start("flush", client=target.client, **LONG)
     assert switch.home.ask("recorder", target.id, "get") == []
     switch.old.flowing.set()
+    assert [one.result(PATIENCE) for one in later] == [{"accepted": 1}] * len(later)
     assert flushed.result(PATIENCE) == {}
     assert target.ask("get") == list(range(20))
     switch.finish()
