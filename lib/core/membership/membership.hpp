@@ -32,6 +32,7 @@ struct Wishes {
   std::vector<NodeInfo> joiners;  // in the order in which they asked
   KeySet presumed;                // taken for gone by the downing policy: they do not count
   bool confirmed = false;         // by an operator: all that evidence removed is gone for good
+  KeySet closing = {};            // calls still pass through them: they stay exiting
 };
 
 // --- inputs ---
@@ -92,6 +93,8 @@ class Membership {
   [[nodiscard]] const Marks& marks() const { return rare_; }
 
  private:
+  void check(const MemberSet& before) const;
+  [[nodiscard]] bool made_in(Term term) const;
   void create(const NodeInfo& node, std::vector<Output>& out);
   void seen(const Seen& input, std::vector<Output>& out);
   void merge_equal(const MemberSet& other, std::vector<Output>& out);

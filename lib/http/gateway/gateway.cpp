@@ -18,7 +18,7 @@ namespace shardbus {
 namespace {
 
 Status about(const std::string& option, const Status& fault) {
-  return fault ? fault : Status(fault.code(), option + ": " + fault.text());
+  return fault ? fault : Status(fault.code(), option + ": " + fault.text()).with_cause(option);
 }
 
 bool is_local(const std::string& address) {
@@ -29,22 +29,23 @@ bool is_local(const std::string& address) {
 
 Status check_exposure(const GatewayOptions& options, const std::string& address) {
   if (!options.access_file.empty() || is_local(address)) return {};
-  return {
-      Errc::invalid_argument,
-      "listen: " + address + " is not a loopback address, so it needs an access file with tokens"};
+  return about("listen",
+               {Errc::invalid_argument,
+                address + " is not a loopback address, so it needs an access file with tokens"});
 }
 
 Status check_limits(const GatewayOptions& options) {
-  for (const auto& [name, value] : {std::pair("call_timeout", options.call_timeout),
-                                    std::pair("request_timeout", options.request_timeout),
-                                    std::pair("idle_timeout", options.idle_timeout)}) {
+  for (const auto& [name, value] :
+       {std::pair("call_timeout", options.call_timeout),
+        std::pair("request_timeout", options.request_timeout),
+        std::pair("idle_timeout", options.idle_timeout), std::pair("linger", options.linger)}) {
     if (value.count() < 1 || value.count() > wire::kTimeLeftMsMax)
       return about(name, {Errc::invalid_argument, "must be from 1 ms to a day"});
   }
   if (options.max_connections == 0)
-    return {Errc::invalid_argument, "max_connections: must be at least 1"};
+    return about("max_connections", {Errc::invalid_argument, "must be at least 1"});
   if (options.max_buffered_bytes < options.max_body_bytes)
-    return {Errc::invalid_argument, "max_buffered_bytes: must be at least max_body_bytes"};
+    return about("max_buffered_bytes", {Errc::invalid_argument, "must be at least max_body_bytes"});
   return {};
 }
 
@@ -53,11 +54,12 @@ Status check_folder(const GatewayOptions& options) {
   if (options.files.empty()) return {};
   std::error_code error;
   if (!fs::is_directory(options.files, error))
-    return {Errc::invalid_argument, "files: " + options.files + " is not a folder"};
+    return about("files", {Errc::invalid_argument, options.files + " is not a folder"});
   const std::string root = (fs::canonical(options.files, error) / "").string();
   for (const std::string& secret : {options.access_file, options.tls.key}) {
     if (fs::canonical(secret, error).string().starts_with(root))
-      return {Errc::invalid_argument, "files: would publish " + secret + "; move that elsewhere"};
+      return about("files",
+                   {Errc::invalid_argument, "would publish " + secret + "; move that elsewhere"});
   }
   return {};
 }
@@ -74,6 +76,22 @@ void fit_descriptor_limit(GatewayOptions& options) {
   if (!options.log) return;
   options.log(LogLevel::warn, "gateway.few_descriptors",
               "max_connections=" + std::to_string(fitting) + "; raise ulimit -n for more");
+}
+
+// A node that leaves refuses new calls, so it waits for the requests that are still arriving. It
+// keeps half of the time, because a slow client must not cost entities their state.
+Status close_gracefully(http::Server& server, Node* leaving, milliseconds time) {
+  time = std::clamp<milliseconds>(time, {}, std::chrono::years(1));
+  const http::Clock::time_point deadline = http::Clock::now() + time;
+  server.begin_close(deadline - time / 2);
+  const auto rest = std::chrono::ceil<milliseconds>(deadline - http::Clock::now());
+  Status left = leaving == nullptr ? Status() : leaving->leave(std::max(rest, milliseconds(0)));
+  const std::size_t cut = server.finish_close(deadline);
+  if (cut == 0) return left;
+  const std::string text =
+      "the gateway cut " + std::to_string(cut) + " of its requests: allow more time";
+  if (left) return {Errc::timeout, text};
+  return {left.code(), left.text() + (left.text().empty() ? "" : "; ") + text};
 }
 
 }  // namespace
@@ -93,6 +111,7 @@ class Gateway::Impl {
                 .request_timeout = options.request_timeout,
                 .idle_timeout = options.idle_timeout,
                 .evict_after = milliseconds(1000),
+                .linger = options.linger,
                 .handle = [this](http::Exchange& exchange) { routes.handle(exchange); },
                 .refuse = [this](http::Refusal why) { return http::problem(why, options); }}) {}
 
@@ -153,13 +172,22 @@ Status Gateway::reload_tls() {
   return impl_->server.reload_tls();
 }
 
+Status Gateway::close(milliseconds deadline) {
+  return close_gracefully(impl_->server, nullptr, deadline);
+}
+
+Status Gateway::leave(Node& node, milliseconds deadline) {
+  return close_gracefully(impl_->server, &node, deadline);
+}
+
 GatewayStats Gateway::stats() const {
   const http::Server& server = impl_->server;
   GatewayStats now{server.connections(),
                    server.options().connections,
                    impl_->streams.size(),
                    server.budget()->used,
-                   {{200, 0}}};
+                   {{200, 0}},
+                   server.is_closing()};
   for (int status = 0; status < http::Server::kStatusEnd; ++status) {
     if (const std::uint64_t count = server.responses(status)) now.responses[status] = count;
   }

@@ -13,6 +13,8 @@
 #include "base/model/allocation.hpp"
 #include "base/model/cluster_side.hpp"
 #include "base/model/keys.hpp"
+#include "base/model/queue_support.hpp"
+#include "base/model/standing.hpp"
 #include "base/time.hpp"
 #include "core/coordinator/coordinator.hpp"
 #include "core/downing/downing.hpp"
@@ -48,9 +50,8 @@ class ControlPlane {
   // A seed answered WHO. Repeat it while status().in_cluster is false.
   void on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                std::uint64_t cluster_id);
-  void leave(Time now);
-  // While it is `working`, a leaving node keeps the shards that no other node can take.
-  void set_working(Time now, bool working);
+  // Call it again whenever the stage changes.
+  void leave(Time now, StopStage stage = StopStage::none);
   // An operator's word that a member is dead.
   void down(Time now, const std::string& name, const std::string& actor = {});
   // An operator's order, for the coordinator alone; `not_ready` where this node does not decide.
@@ -70,6 +71,10 @@ class ControlPlane {
   [[nodiscard]] const std::vector<HostedType>& known_types() const;
   // While this node leaves and others stay: the types that nobody else could take from it.
   [[nodiscard]] std::vector<std::string> only_here() const;
+  // While this node leaves, until LeaveDone.
+  [[nodiscard]] Standing standing() const;
+  // Whether this node is a member, and has a table if any other has.
+  [[nodiscard]] bool knows_cluster() const;
   [[nodiscard]] bool wants_busy() const;
   // Off, unless this node decides.
   [[nodiscard]] coordinator::AutopilotStatus autopilot() const;
@@ -79,6 +84,7 @@ class ControlPlane {
   [[nodiscard]] ClusterSide possible_side() const;
   // Whether the last digest of another member lacks the feature.
   [[nodiscard]] bool member_lacks(std::string_view feature) const;
+  [[nodiscard]] QueueSupport queue_support() const;
   [[nodiscard]] Time joined_at() const;  // kNever: not a member yet
   [[nodiscard]] const Vote& vote() const;
   [[nodiscard]] Authority authority() const;

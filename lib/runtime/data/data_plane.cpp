@@ -6,6 +6,7 @@
 #include "base/raised.hpp"
 #include "shardbus/codec.hpp"
 #include "wire/outgoing.hpp"
+#include "runtime/data/enqueue_intake.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -37,6 +38,8 @@ DataPlane::DataPlane(DataConfig config, WirePort& wire, DataListener& listener,
   parts_.entities.admission.set_watches(parts_.watched);
   parts_.router.set_watches(
       [this](std::uint64_t slot, const wire::Message& ask) { parts_.watchers.on_ask(slot, ask); });
+  parts_.router.set_queues(
+      {std::bind_front(take_enqueue, std::ref(parts_)), [this] { parts_.queues.want(); }});
   if (!parts_.context.config.store.custom && !parts_.context.config.remember.custom) return;
   parts_.storage = std::make_unique<Storage>(*this);
   if (parts_.context.config.test == nullptr) return;
@@ -64,7 +67,7 @@ void DataPlane::end() {
   if (repartitions()) [[unlikely]] {
     parts_.partition_owner.step();
     // A node that has left learns no new map, so its fences would miss a shard that is split off.
-    if (!parts_.topology.any_departing()) parts_.partition_routes.step();
+    if (!parts_.peer_closer.any_removed()) parts_.partition_routes.step();
     run(budget);
   }
   // As late as can be; what their callbacks do then may take its time.
@@ -125,11 +128,13 @@ void DataPlane::tick() {
         parts_.left || parts_.abandoned ? 0 : parts_.regions.claim_stored_shards();
     next_claim_ = parts_.context.now + std::max(kSingletonCheck, shards * kClaimPause);
   }
+  if (!parts_.left && !parts_.abandoned) parts_.queues.tick();
   parts_.remote.tick();
   parts_.watched.tick();
   parts_.watchers.tick();
   parts_.asks.tick();
-  parts_.topology.part_from_departed();
+  parts_.peer_closer.tick();
+  parts_.session_closer.tick();
   parts_.router.tick();
   parts_.links.tick();
   parts_.front.tick();
@@ -139,7 +144,8 @@ Time DataPlane::next_deadline() {
   if (held()) return parts_.context.now + kHeldLook;
   if (more_) return parts_.context.now;
   const Time next = std::min(
-      {parts_.asks.next_deadline(), parts_.router.next_deadline(), parts_.topology.next_deadline(),
+      {parts_.asks.next_deadline(), parts_.router.next_deadline(),
+       parts_.peer_closer.next_deadline(), parts_.session_closer.next_deadline(),
        parts_.entities.table.next_sweep(), parts_.entities.moves.next_deadline(),
        parts_.regions.next_deadline(), tests_ ? kNever : parts_.entities.activations.next_idle(),
        parts_.remote.next_deadline(), parts_.links.next_deadline(), parts_.front.next_deadline(),

@@ -10,7 +10,11 @@ namespace shardbus::runtime {
 Storage::Storage(DataPlane& plane) : entities_(plane.parts().entities) {
   DataParts& parts = plane.parts();
   const auto tell = std::bind_front(&DataPlane::tell, &plane);
-  const auto ask = std::bind_front(&DataPlane::ask, &plane);
+  const auto ask = [&plane](const Outgoing& message, milliseconds timeout, ReplyCallback done) {
+    const std::uint64_t slot = plane.ask(message, timeout, std::move(done));
+    if (Asks::Ask* const open = plane.parts().asks.slots().find(slot))
+      open->origin.background = true;
+  };
   if (plane.config().store.custom != nullptr)
     durable_ = std::make_unique<DurableRuntime>(entities_, parts.catalog, parts.links, ask);
   if (plane.config().remember.custom != nullptr)
@@ -84,6 +88,11 @@ void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const
              Admission::kWithReserve * config.buffered_bytes);
   gauges.add("outbox_messages", table.outbox().items, Outbox::kNodeLimit.items);
   gauges.add("outbox_bytes", table.outbox().bytes, Outbox::kNodeLimit.bytes);
+  if (std::ranges::none_of(table.shards(), &DurableShard::has_queues)) return;
+  // The limits stop new messages. The queues of a failed node come on top.
+  const Usage limit = QueueGate::kNodeLimit;
+  gauges.add("enqueued_messages", table.enqueued().items, limit.items);
+  gauges.add("enqueued_bytes", table.enqueued().bytes, limit.bytes);
 }
 
 std::optional<milliseconds> Storage::oldest_outbox_message() const {

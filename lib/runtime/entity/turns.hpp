@@ -36,7 +36,7 @@ class Turns {
     submit(turn, result);
   }
   // Closes all turns of an entity whose shard cannot wait; their messages end in unknown_outcome.
-  void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why);
+  void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why, HostFate host);
 
   // These end a message that has not run.
   void refuse(std::unique_ptr<Letter> letter, const ReplyView& error);
@@ -52,6 +52,7 @@ class Turns {
   void close(Work& work, Turn& turn);
   void refuse_copies(Work& work, const Letter& suspect);
   void end_sharers(Turn& turn);
+  void end_outbox_call(const EntityShard& shard, const CallPtr& call);
   void measure(Work& work, Turn& turn);
   void start_clock(Turn& turn);
   void note_for_test(Turn& turn, TurnResult& result);

@@ -8,6 +8,7 @@
 #include "base/raised.hpp"
 #include "runtime/entity/entity_table.hpp"
 #include "shardbus/store.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -15,8 +16,9 @@ Errc HeldQueues::hold(HeldMessages& queue, const wire::Message& message, std::ui
                       Time deadline, Errc ends_in) {
   const DataConfig& config = context_.config;
   Duration wait = config.held_wait;
+  if (message.type == wire::kEnqueue) ends_in = Errc::expired;  // it is hosted on demand
   if (ends_in == Errc::no_such_type) {
-    wait = config.unknown_type_wait;
+    if (!context_.joining) wait = config.unknown_type_wait;
     // So that whoever asks hears why before its own deadline, which says nothing.
     if (deadline != kNever) wait = std::min(wait, (deadline - context_.now) * 3 / 4);
   }
@@ -108,7 +110,7 @@ void HeldQueues::adopt(Type& type, HeldMessages queue) {
     Shard& shard = type.shards[id->value];
     shards_.note_client(shard, held.client);
     held.until = std::min(held.deadline, context_.now + context_.config.held_wait);
-    held.ends_in = shards_.ends_in(type, shard);
+    if (type.name != wire::kEnqueue) held.ends_in = shards_.ends_in(type, shard);
     shard.held.push_back(std::move(held));
   }
   end(refused);
@@ -141,15 +143,32 @@ void HeldQueues::expire_held() {
   end(over);
 }
 
-std::size_t HeldQueues::tells() const {
-  std::size_t count = 0;
-  for (const Type& type : shards_.types()) {
-    for (const Shard& shard : type.shards) {
-      for (const HeldMessage& held : shard.held)
-        count += wire::own_envelope(held.envelope).kind == wire::Kind::tell ? 1 : 0;
+std::size_t HeldQueues::tells(bool with_unknown_types) const {
+  return static_cast<std::size_t>(std::ranges::count_if(messages(), [&](const wire::Message& one) {
+    return one.kind == wire::Kind::tell && (with_unknown_types || !unknown_.contains(one.type));
+  }));
+}
+
+std::size_t HeldQueues::refuse_unroutable() {
+  if (held_total_ == 0) return 0;
+  const std::size_t before = tells();
+  std::vector<HeldMessage> over;
+  const auto take = [&](HeldMessages& queue) {
+    for (HeldMessage& held : std::exchange(queue, {})) {
+      took_out(held);
+      if (held.ends_in != Errc::no_such_type) held.ends_in = Errc::stopped;
+      over.push_back(std::move(held));
+    }
+  };
+  for (auto& [type, queue] : unknown_) take(queue);
+  for (Type& type : shards_.types()) {
+    for (Shard& shard : type.shards) {
+      if (shard.route.fence_id() == 0) take(shard.held);
     }
   }
-  return count;
+  const std::size_t refused = before - tells();
+  end(over);
+  return refused;
 }
 
 std::vector<wire::Message> HeldQueues::messages() const {
@@ -203,12 +222,13 @@ bool HeldQueues::was_hosted(const std::string& type) {
 void HeldQueues::end(const std::vector<HeldMessage>& over) {
   for (const HeldMessage& held : over) {
     const wire::Envelope envelope = wire::own_envelope(held.envelope);
-    std::string type(envelope.message.type);
-    if (held.ends_in == Errc::no_such_type && was_hosted(type)) type = no_worker_hosts(type);
+    const std::string type(envelope.message.type);
+    const bool unhosted = held.ends_in == Errc::no_such_type && was_hosted(type);
+    const Status error = unhosted ? no_worker_hosts(type) : Status(held.ends_in, type);
     if (held.slot == 0) {
-      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, held.ends_in, type);
+      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, error.code(), error.text());
     } else if (auto ask = asks_.slots().close(held.slot)) {
-      asks_.fail(std::move(*ask), held.ends_in, asks_.why_unsent(type));
+      asks_.fail_unsent(std::move(*ask), error);
     }
   }
 }

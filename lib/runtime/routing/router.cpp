@@ -8,6 +8,7 @@
 #include "runtime/routing/audit_trail.hpp"
 #include "wire/headers.hpp"
 #include "wire/watch_codec.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -115,7 +116,10 @@ bool Router::open(const Shard& shard) const {
 
 void Router::on_node_message(NodeKey from, const wire::Message& message) {
   const wire::Correlation& port = message.correlation;
-  if (message.type.starts_with('$')) return on_admin(message, port.node, port.slot);
+  if (message.type.starts_with('$')) [[unlikely]] {
+    if (message.type != wire::kEnqueue) return on_admin(message, port.node, port.slot);
+    if (message.method == wire::kHostQueuesMethod) return queues_.host();
+  }
   if (context_.memory_full && port.is_port() && !passes_memory_limit(message)) {
     context_.count(Count::memory_refusals);
     return asks_.refuse(port.node, port.slot, Errc::overloaded, kMemoryFull);
@@ -322,6 +326,7 @@ void Router::on_fence_ok(const wire::FenceOk& answer) {
   const ShardId id = answer.shard.shard;
   const bool known = type != nullptr && id.value < type->slots();
   if (answer.sender != context_.self().value) {
+    if (barrier_) barrier_(answer);
     if (known) on_client_fence_ok(type->shards[id.value], answer);
     if (known && id.value >= type->shard_count) return on_branch_fence_ok(*type, answer);
     return sessions_.on_fence_ok(answer);
@@ -343,6 +348,7 @@ void Router::on_fence_ok(const wire::FenceOk& answer) {
 
 void Router::on_moved(const wire::Moved& moved) {
   const NodeKey owner = moved.entry.owner;
+  if (links_.closed().contains(owner)) return;  // it has passed on all that it got
   if (links_.gone().contains(owner)) {
     if (auto lost = asks_.slots().close(moved.slot)) {
       asks_.fail(std::move(*lost), Errc::unknown_outcome, "the owner's node is gone");
@@ -356,11 +362,17 @@ void Router::on_moved(const wire::Moved& moved) {
   act(*type, moved.shard.shard, type->shards[moved.shard.shard.value].route.on_entry(moved.entry));
 }
 
+Errc Router::submit_to_queue(wire::Message& message, std::uint64_t slot, Time deadline) {
+  Type* const type = shards_.find_type(message.type);
+  if (type == nullptr) return held_.wait_for_type(message, slot, deadline, 0);
+  return route(*type, type->shards[type->info->shard_of(message.id).value], message, slot, deadline);
+}
+
 Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
-  if (message.type == kDelayType) return Errc::ok;
-  if (message.type == wire::kWatch) {
-    asks_.slots().at(slot).origin.watches = true;
-    watches_(slot, message);
+  if (message.type == wire::kEnqueue) return queues_.take(message, slot);
+  if (message.type == kDelayType || message.type == wire::kWatch) {
+    asks_.slots().at(slot).origin.background = true;
+    if (message.type == wire::kWatch) watches_(slot, message);
     return Errc::ok;
   }
   if (message.type != access::kNodeType) return Errc::no_such_type;
