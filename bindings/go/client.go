@@ -68,7 +68,7 @@ func (c *Client) Entity(typeName, id string) Ref {
 func (c *Client) Flush(ctx context.Context) error { return c.peer.flush(ctx) }
 
 // Close flushes and disconnects, even if it returns the error of Flush. Open asks fail.
-func (c *Client) Close(ctx context.Context) error { return c.peer.close(ctx) }
+func (c *Client) Close(ctx context.Context) error { return c.peer.close(c.peer.flush(ctx)) }
 
 func (c Config) logger() func(format string, args ...any) {
 	if c.Logf == nil {
@@ -82,8 +82,8 @@ func start(ctx context.Context, config Config, hosted catalog) (*peer, *Error) {
 		config.Timeout = 5 * time.Second
 	}
 	config.Logf = config.logger()
-	p := &peer{config: config, hosted: hosted, wake: make(chan struct{}, 1),
-		asks: map[uint64]*message{}, slots: runtime.GOMAXPROCS(0)}
+	p := &peer{config: config, hosted: hosted, asks: map[uint64]*message{},
+		slots: runtime.GOMAXPROCS(0)}
 	d, err := newDriver(p)
 	if err != nil {
 		return nil, err
@@ -113,11 +113,12 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	}
 	hello := map[string]any{"version": []int{1, 0}, "role": "client", "cluster": config.Cluster,
 		"name": config.Name, "sender": 1 + random()%maxInteger, "max_batch": frameBatch,
-		"features": []string{"lifecycle", "calls"}}
+		"features": []string{"lifecycle", "calls", "close"}}
 	d = &driver{peer: p}
 	if d.addresses, err = parseAddresses(config.Addresses); err != nil {
 		return nil, err
 	}
+	hello["addresses"] = len(d.addresses)
 	p.hosted.announce(hello, config, len(d.addresses), p.slots)
 	d.hello = control(kindHello, hello)
 	if d.keys, err = loadKeyring(config.ClientKey, config.ServerKey); err != nil {

@@ -3,6 +3,7 @@ package shardbus
 import (
 	"context"
 	"runtime"
+	"sync"
 	"time"
 
 	zmq "github.com/pebbe/zmq4"
@@ -18,14 +19,15 @@ const (
 	gatherTime     = 500 * time.Microsecond
 )
 
-// driver is the goroutine that owns a peer's sockets. It tries the addresses in turn, and moves
-// frames between the socket and the peer.
+// driver tries a peer's addresses in turn. Each socket belongs to a goroutine that moves frames
+// between it and its session, so a closing session goes on while the next one starts.
 type driver struct {
 	peer      *peer
 	zmq       *zmq.Context
 	addresses []*address
 	keys      keyring
 	hello     []byte
+	pumps     sync.WaitGroup
 }
 
 // ending says how a connection, or the attempt to make one, has ended.
@@ -33,6 +35,7 @@ type ending struct {
 	refusal
 	breakage breakage
 	served   bool // there was a session
+	draining bool // it goes on, but takes no more calls
 }
 
 func (e ending) permanent() bool { return !e.served && !e.err.Code.Retryable() }
@@ -40,13 +43,14 @@ func (e ending) permanent() bool { return !e.served && !e.err.Code.Retryable() }
 // run returns when ctx ends.
 func (d *driver) run(ctx context.Context, next int) {
 	defer d.zmq.Term()
+	defer d.pumps.Wait()
 	for backoff := reconnectPause; ctx.Err() == nil; {
 		var round []ending
 		for range d.addresses {
 			round = append(round, d.tryAddress(ctx, d.addresses[next%len(d.addresses)])...)
 			next++
-			if round[len(round)-1].served {
-				round, backoff = []ending{{}}, reconnectPause
+			if last := round[len(round)-1]; last.served {
+				round, backoff = []ending{last}, reconnectPause
 				break
 			}
 		}
@@ -61,7 +65,10 @@ func (d *driver) afterRound(round []ending, backoff time.Duration) time.Duration
 	pause, allPermanent := rejectedPause, true
 	var problem *Error
 	for _, end := range round {
-		if end.err == nil {
+		if end.draining {
+			return 0
+		}
+		if end.served {
 			return backoff
 		}
 		if problem == nil || problem.Code == ErrUnreachable || end.permanent() {
@@ -137,16 +144,32 @@ func authenticationFailed(endpoint, reason string) ending {
 	return ending{refusal: refusal{err, time.Second}}
 }
 
-// connect makes one connection and serves it until it ends.
+// connect makes one connection, and waits until it ends or the node drains it.
 func (d *driver) connect(ctx context.Context, endpoint, serverKey string) ending {
-	if ctx.Err() != nil {
+	session := d.peer.beginSession(ctx, endpoint, d.hello)
+	if session == nil {
 		return ending{refusal: refusal{err: fail(ErrStopped, "closed")}}
 	}
-	socket, err := dial(d.zmq, endpoint, d.keys.own, serverKey)
-	if err != nil {
-		return ending{refusal: refusal{err: fail(ErrUnreachable, "%s: %v", endpoint, err)}}
+	ended := make(chan ending, 1)
+	d.pumps.Add(1)
+	go func() {
+		defer d.pumps.Done()
+		ended <- d.serve(ctx, session, serverKey)
+	}()
+	select {
+	case end := <-ended:
+		return end
+	case <-session.draining:
+		return ending{served: true, draining: true}
 	}
-	session := newSession(d.peer, endpoint, d.hello)
+}
+
+func (d *driver) serve(ctx context.Context, session *session, serverKey string) ending {
+	socket, err := dial(d.zmq, session.endpoint, d.keys.own, serverKey)
+	if err != nil {
+		session.finish(notAccepted)
+		return ending{refusal: refusal{err: fail(ErrUnreachable, "%s: %v", session.endpoint, err)}}
+	}
 	breakage := d.pump(ctx, socket, session)
 	linger := time.Duration(0)
 	if frames := session.finish(breakage); len(frames) > 0 {
@@ -156,7 +179,7 @@ func (d *driver) connect(ctx context.Context, endpoint, serverKey string) ending
 		linger = time.Second
 	}
 	socket.close(linger)
-	return ending{session.ended, breakage, session.served}
+	return ending{session.ended, breakage, session.served, session.phase != serving}
 }
 
 // gather yields while other goroutines keep sending, so that they share a frame, and their writes
@@ -224,7 +247,7 @@ func (d *driver) pump(ctx context.Context, socket *socket, session *session) bre
 			return intact
 		case <-socket.changed:
 			broken = socket.status()
-		case <-d.peer.wake:
+		case <-session.wake:
 			if session.turns == nil || session.turns.gathers() {
 				gather(session)
 			}

@@ -23,6 +23,7 @@ type message struct {
 	left        time.Duration // until then, when it was last looked at
 	repeat      bool          // an earlier attempt may have taken effect
 	correlation uint64
+	session     *session // that it was sent on
 	tellsBefore uint64
 	queued      *list.Element
 }

@@ -17,15 +17,17 @@ type peer struct {
 	config Config
 	hosted catalog // nil in a client
 	slots  int     // as declared in HELLO
-	wake   chan struct{}
-	stop   func() // ends the driver and waits for it
+	stop   func()  // ends the driver and waits for it
 
 	mu              sync.Mutex
 	changed         chan struct{}
-	session         *session // the latest one that was open
-	problem         *Error   // why there is no open one
-	refused         bool     // by every address, permanently
+	session         *session   // the latest one that was open
+	sessions        []*session // all that have not ended, from their HELLO on
+	problem         *Error     // why there is no open one
+	refused         bool       // by every address, permanently
 	leaving, closed bool
+	farewell        []byte // the empty OFFER of a worker that is leaving
+	loss            *Error // the first one during its stop
 	lost            lostStates
 	queue           list.List // of *message, waiting for a session or credit
 	queuedTells     amount
@@ -68,25 +70,60 @@ func (p *peer) withDeadline(ctx context.Context) (context.Context, context.Cance
 	return context.WithTimeout(ctx, p.config.Timeout)
 }
 
+// beginSession returns nil if ctx ends first. A stopping worker waits until it has something to
+// send, because each node that it attaches to may give it entities.
+func (p *peer) beginSession(ctx context.Context, endpoint string, hello []byte) *session {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.await(ctx, func() bool { return !p.leaving || p.queue.Len() > 0 })
+	if ctx.Err() != nil {
+		return nil
+	}
+	s := newSession(p, endpoint, hello)
+	p.sessions = append(p.sessions, s)
+	return s
+}
+
 func (p *peer) sessionOpened(s *session) {
 	if p.leaving { // it has handed its entities back, or lost them
-		s.send(control(kindOffer, []any{}))
+		s.send(p.farewell)
 	}
 	p.session, p.problem, p.refused = s, nil, false
 	p.drain()
 }
 
-func (p *peer) sessionLost(reason *Error) {
-	if p.problem = reason; !p.closed {
-		p.logf("shardbus: session lost: %v", reason)
+func (p *peer) sessionEnded(s *session) {
+	defer p.notify()
+	var others []*session
+	for _, other := range p.sessions {
+		if other != s {
+			others = append(others, other)
+		}
+	}
+	if p.sessions = others; !s.served {
+		return
+	}
+	reason := s.ended.err
+	if s.phase == serving {
+		p.problem = reason
 	}
 	unknown := fail(ErrUnknownOutcome, "the session ended: %v", reason)
 	for correlation, ask := range p.asks {
-		ask.done <- answer{err: unknown}
-		delete(p.asks, correlation)
+		if ask.session == s {
+			ask.done <- answer{err: unknown}
+			delete(p.asks, correlation)
+		}
 	}
-	p.tells.loseUnconfirmed(unknown)
-	p.notify()
+	if s.hasUnconfirmedTells() { // then no later session has sent any
+		p.tells.loseUnconfirmed(unknown)
+	}
+	if p.closed {
+		return
+	}
+	if s.phase != finished {
+		p.logf("shardbus: session lost: %v", reason)
+	}
+	p.drain()
 }
 
 func (p *peer) cannotConnect(problem *Error, refused bool) {
@@ -106,7 +143,9 @@ func (p *peer) submit(m *message) {
 		p.queuedTells = p.queuedTells.plus(len(m.payload))
 	}
 	if p.queue.Len() > 0 || !p.transmit(m) {
-		m.queued = p.queue.PushBack(m)
+		if m.queued = p.queue.PushBack(m); p.leaving {
+			p.notify() // see beginSession
+		}
 	}
 }
 
@@ -134,7 +173,7 @@ func (p *peer) transmit(m *message) bool {
 	if m.done != nil && (m.left <= 0 || m.ctx.Err() != nil) { // its goroutine is about to abandon it
 		return true
 	}
-	if !s.takesCalls() || !s.affords(len(m.payload)) {
+	if !s.takesCalls() || p.holdsCalls() || !s.affords(len(m.payload)) {
 		return false
 	}
 	objection := m.objection(s)
@@ -148,6 +187,7 @@ func (p *peer) transmit(m *message) bool {
 	switch {
 	case m.done == nil:
 		p.tells.sent++
+		s.lastTell = p.tells.sent
 		p.queuedTells.envelopes--
 		p.queuedTells.bytes -= uint64(len(m.payload))
 		if objection != nil {
@@ -157,16 +197,16 @@ func (p *peer) transmit(m *message) bool {
 		m.done <- answer{err: objection}
 	default:
 		p.correlation++
-		m.correlation, m.tellsBefore = p.correlation, p.tells.sent
+		m.correlation, m.session, m.tellsBefore = p.correlation, s, p.tells.sent
 		p.asks[m.correlation] = m
 	}
 	return true
 }
 
 // awaitsReplies leaves out watches, which any node can continue.
-func (p *peer) awaitsReplies() bool {
+func (p *peer) awaitsReplies(s *session) bool {
 	for _, ask := range p.asks {
-		if ask.typeName != watchType {
+		if ask.session == s && ask.typeName != watchType {
 			return true
 		}
 	}
@@ -237,8 +277,8 @@ func (p *peer) abandon(m *message, cause error) *Error {
 	}
 	switch sent, cancelled := m.correlation != 0, errors.Is(cause, context.Canceled); {
 	case sent && cancelled:
-		if p.session.welcome.calls {
-			p.session.send(pack(kindWithdraw, 0, m.correlation, m.typeName, []byte(m.id)))
+		if m.session.welcome.calls {
+			m.session.send(pack(kindWithdraw, 0, m.correlation, m.typeName, []byte(m.id)))
 		}
 		return fail(ErrUnknownOutcome, "the ask was cancelled after it was sent").because(cause)
 	case sent:
@@ -299,8 +339,8 @@ func (p *peer) flush(ctx context.Context) error {
 	return nil
 }
 
-func (p *peer) close(ctx context.Context) error {
-	err := p.flush(ctx)
+// close takes the result of the final flush.
+func (p *peer) close(err error) error {
 	p.mu.Lock()
 	p.closed = true
 	p.mu.Unlock()

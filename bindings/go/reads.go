@@ -14,7 +14,8 @@ const (
 // Those asks change nothing, so a repeat needs no operation id.
 func (p *peer) read(ctx context.Context, m message) ([]byte, *Error) {
 	for {
-		reply, err := p.readOnce(ctx, m)
+		attempt := m
+		reply, err := p.readOnce(ctx, &attempt)
 		if err == nil {
 			return reply, nil
 		}
@@ -23,6 +24,9 @@ func (p *peer) read(ctx context.Context, m message) ([]byte, *Error) {
 		}
 		// If a node has stopped, another may be up.
 		transient := err.Code == ErrStopped || err.Code.Retryable() && err.Code != ErrNoSuchType
+		if transient && err.RetryAfter == 0 && ctx.Err() == nil && p.wasDrained(&attempt) {
+			continue
+		}
 		deadline, bounded := ctx.Deadline()
 		hopeless := bounded && err.RetryAfter > 0 && time.Until(deadline) < err.RetryAfter
 		if !transient || hopeless || !sleep(ctx, err.pause(ctx, readPause)) {
@@ -31,11 +35,11 @@ func (p *peer) read(ctx context.Context, m message) ([]byte, *Error) {
 	}
 }
 
-func (p *peer) readOnce(ctx context.Context, m message) ([]byte, *Error) {
+func (p *peer) readOnce(ctx context.Context, m *message) ([]byte, *Error) {
 	if m.typeName == watchType {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, pollTime)
 		defer cancel()
 	}
-	return p.ask(ctx, &m)
+	return p.ask(ctx, m)
 }

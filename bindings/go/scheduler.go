@@ -66,8 +66,7 @@ type scheduler struct {
 	overflowing map[target]bool
 	askSlots    []chan struct{}
 	parts       parts
-	returning   bool   // the worker is stopping, and returns what it has not started
-	loss        *Error // the first one during a graceful stop
+	returning   bool // the worker is stopping, and returns what it has not started
 
 	received, finished, granted amount
 }
@@ -219,8 +218,8 @@ func (s *scheduler) discard(a *activation, reason string) {
 }
 
 func (s *scheduler) noteLoss(a *activation, reason string) {
-	if s.loss == nil && s.session.peer.leaving {
-		s.loss = fail(ErrUnknownOutcome, "%v was not handed over: %s", &a.object, reason)
+	if p := s.session.peer; p.loss == nil && p.leaving {
+		p.loss = fail(ErrUnknownOutcome, "%v was not handed over: %s", &a.object, reason)
 	}
 }
 
@@ -231,8 +230,10 @@ func (s *scheduler) forget(a *activation) {
 
 func (s *scheduler) discardAll() {
 	for _, a := range s.activations {
-		if !a.dormant || s.session.goodbyeAt.IsZero() {
+		if a.running > 0 || !s.session.handedOff() {
 			s.discard(a, "the session ended")
+		} else if !a.dormant {
+			a.discarded = true
 		}
 		a.queue = fifo[*turn]{}
 		s.forget(a)

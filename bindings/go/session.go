@@ -6,9 +6,8 @@ import (
 )
 
 const (
-	silentPings     = 4
-	pingsPerLease   = 4
-	goodbyePatience = 2 * time.Second
+	silentPings   = 4
+	pingsPerLease = 4
 )
 
 // session is the state of one connection: handshake, liveness, credit and outgoing frames.
@@ -25,6 +24,9 @@ type session struct {
 	receiving bool       // the driver is here, and inspects the turns next
 	ended     refusal
 	pauses    pauseWatch
+	phase     closePhase
+	draining  chan struct{} // closed at DRAIN
+	wake      chan struct{} // of the goroutine that owns its socket
 
 	flushes atomic.Uint64 // so far; the driver reads it without the lock
 
@@ -35,6 +37,7 @@ type session struct {
 	flushing       bool    // the next step sends both
 	scratch        packer
 	spare          []byte // a frame that has been sent
+	lastTell       uint64 // the ledger's total after its latest tell
 	pings          []ping // unanswered, oldest first
 
 	began, stepped, heard, sent, pinged time.Time
@@ -48,7 +51,8 @@ type ping struct {
 }
 
 func newSession(p *peer, endpoint string, hello []byte) *session {
-	return &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now()}
+	return &session{peer: p, endpoint: endpoint, hello: hello, began: time.Now(),
+		draining: make(chan struct{}), wake: make(chan struct{}, 1)}
 }
 
 func (s *session) open() bool { return s.served && s.ended.err == nil }
@@ -64,7 +68,7 @@ func (s *session) send(envelope []byte) {
 func (s *session) flush() {
 	if s.flushes.Add(1); !s.flushing && len(s.frames)+s.reports.count() > 0 {
 		s.flushing = true
-		signal(s.peer.wake)
+		signal(s.wake)
 	}
 }
 
@@ -110,8 +114,13 @@ func (s *session) spend(envelope []byte) {
 // takesCalls is false once the node has announced its shutdown. To a worker that is leaving, the
 // same GOODBYE only says that the handoff is complete.
 func (s *session) takesCalls() bool {
-	return s.open() && (s.goodbyeAt.IsZero() || s.peer.leaving)
+	return s.open() && s.phase == serving && (s.goodbyeAt.IsZero() || s.peer.leaving)
 }
+
+// handedOff is true once the node has said that it has no more turns for this worker.
+func (s *session) handedOff() bool { return s.phase != serving || !s.goodbyeAt.IsZero() }
+
+func (s *session) hasUnconfirmedTells() bool { return s.peer.tells.settled < s.lastTell }
 
 func (s *session) leased(now time.Duration) bool {
 	return s.welcome.lease == 0 || now < s.leaseEnd
@@ -123,13 +132,11 @@ func (s *session) end(why refusal) {
 	}
 	why.err = s.pauses.explain(why.err, time.Now())
 	s.ended = why
-	signal(s.peer.wake)
-	if s.served {
-		s.peer.sessionLost(why.err)
-	}
+	signal(s.wake)
 	if s.turns != nil {
 		s.turns.discardAll()
 	}
+	s.peer.sessionEnded(s)
 }
 
 func (s *session) lose(reason string) {
@@ -153,7 +160,7 @@ func (s *session) step(now time.Time, sent [][]byte) (frames [][]byte, alive boo
 	}
 	s.stepped = now
 	s.pauses.tick(now)
-	if s.ended.err != nil {
+	if s.ended.err != nil || s.phase == finished {
 		return nil, false
 	}
 	if s.flushing {
@@ -164,7 +171,7 @@ func (s *session) step(now time.Time, sent [][]byte) (frames [][]byte, alive boo
 }
 
 func (s *session) watch(now time.Time) {
-	interval, lease, tells := s.welcome.ping, s.welcome.lease, &s.peer.tells
+	interval, lease := s.welcome.ping, s.welcome.lease
 	if now.Sub(s.stepped) > 2*interval+2*tickInterval {
 		s.heard = now // this process was paused
 	}
@@ -172,15 +179,15 @@ func (s *session) watch(now time.Time) {
 	quiet := interval > 0 && (silence >= interval || now.Sub(s.sent) >= interval)
 	if quiet && now.Sub(s.pinged) >= interval ||
 		lease > 0 && now.Sub(s.pinged) >= lease/pingsPerLease ||
-		len(s.pings) == 0 && tells.settled < tells.sent {
-		s.pinged, s.pings = now, append(s.pings, ping{now, tells.sent})
+		len(s.pings) == 0 && s.hasUnconfirmedTells() {
+		s.pinged, s.pings = now, append(s.pings, ping{now, s.lastTell})
 		s.send(control(kindPing))
 	}
 	if interval > 0 && silence >= silentPings*interval && silence >= lease {
 		s.lose("the node is silent")
 	}
-	if s.open() && !s.takesCalls() && (now.Sub(s.goodbyeAt) >= goodbyePatience ||
-		!s.peer.awaitsReplies() && tells.settled == tells.sent) {
+	if s.phase == serving && !s.takesCalls() &&
+		(s.goodbyeExpired(now) || !s.peer.awaitsReplies(s) && !s.hasUnconfirmedTells()) {
 		s.lose("the node is shutting down")
 	}
 }
@@ -289,6 +296,8 @@ func (s *session) take(e envelope) {
 		if s.goodbyeAt.IsZero() {
 			s.goodbyeAt = s.heard
 		}
+	case kindDrain, kindFinAck, kindDone:
+		s.advanceClose(e.kind)
 	case kindNoSession, kindReject:
 		s.end(e.body.(refusal))
 	case kindWelcome:
@@ -305,7 +314,7 @@ func (s *session) pong() {
 	s.leaseEnd = s.pings[0].at.Sub(epoch) + s.welcome.lease
 	s.peer.tells.confirm(s.pings[0].tells)
 	s.pings = s.pings[1:]
-	signal(s.peer.wake) // later tells need the next PING
+	signal(s.wake) // later tells need the next PING
 	if s.turns != nil {
 		s.turns.resume()
 	}

@@ -25,7 +25,7 @@ type slots struct {
 func (s *slots) inspectBy(at time.Duration) {
 	if s.due == 0 || at < s.due {
 		if s.due = at; !s.session.receiving {
-			signal(s.session.peer.wake)
+			signal(s.session.wake)
 		}
 	}
 }

@@ -22,6 +22,10 @@ const (
 	kindCredit     = 17
 	kindPressure   = 21
 	kindWithdraw   = 22
+	kindDrain      = 23
+	kindFin        = 24
+	kindFinAck     = 25
+	kindDone       = 26
 	kindOffer      = 73
 	kindInvoke     = 74
 	kindActivate   = 75
@@ -83,6 +87,7 @@ type welcome struct {
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
 	calls, workers, views, slots bool
+	close                        bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -351,6 +356,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		workers:   features["workers"],
 		views:     features["views"],
 		slots:     features["slots"],
+		close:     features["close"],
 		testing:   features["clock"],
 	}
 }

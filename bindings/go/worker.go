@@ -11,10 +11,6 @@ import (
 	"time"
 )
 
-// How long a stopping worker keeps starting handlers. The rest of its time is for those that are
-// running then.
-const finishTime = 2 * time.Second
-
 // Worker runs entities for one node at a time. If it loses that node, it drops them and connects
 // to the next. Stop it to hand its entities back.
 type Worker struct {
@@ -58,14 +54,18 @@ func (w *Worker) Entity(typeName, id string) Ref {
 // Flush is like Client.Flush.
 func (w *Worker) Flush(ctx context.Context) error { return w.peer.flush(ctx) }
 
-// Stop hands all entities back to the node, flushes and disconnects. It handles queued messages for
-// up to 2 s and returns the others to the node. It waits for the handoff until ctx ends, without
-// Config.Timeout. An error means that a handler was abandoned, or that a state or tell was lost.
+// Stop hands all entities back to the node, flushes and disconnects. It starts the messages that it
+// has received for up to half of its time, and returns the others to the node. It waits for the
+// handoff until ctx ends, without Config.Timeout. An error means that a handler was abandoned, or
+// that a state or tell was lost.
 // State that is not durable needs another host of its type to go to; see LostStates.
 func (w *Worker) Stop(ctx context.Context) error {
 	lost := w.handOff(ctx)
-	err := w.peer.close(ctx)
-	if lost != nil {
+	err := w.peer.flush(ctx)
+	if lost == nil { // the flush may have needed another node
+		lost = w.handOff(ctx)
+	}
+	if err = w.peer.close(err); lost != nil {
 		err = lost
 	}
 	w.once.Do(func() { w.result = err; close(w.stopped) })
@@ -135,33 +135,43 @@ func (w *Worker) handOff(ctx context.Context) *Error {
 	p := w.peer
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := p.session
+	if p.closed {
+		return nil
+	}
 	if !p.leaving {
-		p.leaving = true
-		if _, bounded := ctx.Deadline(); bounded {
-			s.send(control(kindOffer, []any{}))
-		} else { // the node then ends a stuck handler
-			s.send(control(kindOffer, []any{}, true))
+		p.leaving, p.farewell = true, control(kindOffer, []any{})
+		if _, bounded := ctx.Deadline(); !bounded { // the node then ends a stuck handler
+			p.farewell = control(kindOffer, []any{}, true)
+		}
+		if p.session.phase == serving {
+			p.session.send(p.farewell)
 		}
 		p.notify()
 	}
-	if !s.open() {
-		return nil
-	}
-	patience := finishTime
-	if deadline, ok := ctx.Deadline(); ok {
-		patience = least(patience, time.Until(deadline)/2)
-	}
-	finishing, cancel := context.WithTimeout(ctx, patience)
+	finishing, cancel := p.session.limitBacklog(ctx)
 	defer cancel()
-	done := func() bool { return !s.open() || !s.goodbyeAt.IsZero() }
-	if !p.await(finishing, done) {
-		s.turns.returnUnstarted()
-		if !p.await(ctx, done) {
-			return w.giveUp(s.turns.unfinished()).because(ctx.Err())
+	if deadline, bounded := ctx.Deadline(); bounded { // the other half is for running handlers
+		finishing, cancel = context.WithTimeout(finishing, time.Until(deadline)/2)
+		defer cancel()
+	}
+	if !p.await(finishing, p.hostsNothing) {
+		p.session.turns.returnUnstarted()
+		p.await(ctx, p.hostsNothing)
+	}
+	if s := p.session; s.open() && !s.handedOff() {
+		return w.giveUp(s.turns.unfinished()).because(ctx.Err())
+	}
+	return p.loss
+}
+
+// hostsNothing is false while a HELLO is unanswered too, because states may follow its WELCOME.
+func (p *peer) hostsNothing() bool {
+	for _, s := range p.sessions {
+		if !s.handedOff() {
+			return false
 		}
 	}
-	return s.turns.loss
+	return true
 }
 
 // askSlot bounds a worker's open asks. A node renews credit only while they hold at most half of
@@ -214,7 +224,7 @@ func (c catalog) announce(hello map[string]any, config Config, addresses, slots 
 	}
 	types, behaviours := []any{}, map[string]any{}
 	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock",
-		"slots"}
+		"slots", "close"}
 	for name, k := range c {
 		types, behaviours[name] = append(types, k.hosted), k.behaviour
 		if k.view != nil && !listed(features, "views") {

@@ -12,14 +12,23 @@ import (
 
 // Kinds of envelopes.
 const (
+	kindTell      = 1
 	kindAsk       = 2
 	kindReply     = 3
 	kindError     = 4
 	kindHello     = 10
 	kindWelcome   = 11
+	kindReject    = 12
 	kindGoodbye   = 14
 	kindPing      = 15
 	kindPong      = 16
+	kindCredit    = 17
+	kindWithdraw  = 22
+	kindDrain     = 23
+	kindFin       = 24
+	kindFinAck    = 25
+	kindDone      = 26
+	kindOffer     = 73
 	kindInvoke    = 74
 	kindActivate  = 75
 	kindCompleted = 78
@@ -29,11 +38,13 @@ const (
 // scriptedNode lets a test play the node of one client or worker, envelope by envelope.
 type scriptedNode struct {
 	*testing.T
-	socket *zmq.Socket
-	peer   []byte
-	hello  object
-	unread [][]any
+	socket  *zmq.Socket
+	address string
+	peer    []byte
+	hello   object
+	unread  [][]any
 
+	calls             []string // the methods of tells and asks
 	reports, releases [][]any
 	answers           map[int]string // by correlation
 }
@@ -50,8 +61,7 @@ func packed(values ...any) []byte {
 	return out.Bytes()
 }
 
-// playNode welcomes the peer that `connect` starts.
-func playNode(t *testing.T, connect func(address string), features ...string) *scriptedNode {
+func listen(t *testing.T) *scriptedNode {
 	socket, err := zmq.NewSocket(zmq.ROUTER)
 	check(t, err)
 	t.Cleanup(func() { _, _ = socket.SetLinger(0), socket.Close() })
@@ -59,15 +69,26 @@ func playNode(t *testing.T, connect func(address string), features ...string) *s
 	check(t, socket.Bind("tcp://127.0.0.1:*"))
 	address, err := socket.GetLastEndpoint()
 	check(t, err)
-	n, welcomed := &scriptedNode{T: t, socket: socket, answers: map[int]string{}}, make(chan bool)
+	return &scriptedNode{T: t, socket: socket, address: address, answers: map[int]string{}}
+}
+
+const ampleCredit = 1 << 20
+
+func (n *scriptedNode) welcome(credit int, features ...string) {
+	n.send([]any{kindWelcome, 0, nil, object{"session": 1, "node": []any{"n", 0, 0, 0, 0, 0},
+		"credit":   []int{credit, 1 << 30},
+		"features": append(features, "lifecycle", "durable", "calls", "workers")}})
+}
+
+// playNode welcomes the peer that `connect` starts.
+func playNode(t *testing.T, connect func(address string), features ...string) *scriptedNode {
+	n, welcomed := listen(t), make(chan bool)
 	go func() {
 		defer close(welcomed)
 		n.hello = n.next(kindHello)[3].(object)
-		n.send([]any{kindWelcome, 0, nil, object{"session": 1, "node": []any{"n", 0, 0, 0, 0, 0},
-			"credit":   []int{1 << 20, 1 << 30},
-			"features": append(features, "lifecycle", "durable", "calls", "workers")}})
+		n.welcome(ampleCredit, features...)
 	}()
-	connect(address)
+	connect(n.address)
 	<-welcomed
 	t.Cleanup(func() { n.send([]any{kindGoodbye, 0, nil}) })
 	return n
@@ -102,6 +123,8 @@ func (n *scriptedNode) next(kind int) []any {
 
 func (n *scriptedNode) record(envelope []any) {
 	switch number(envelope[0]) {
+	case kindTell, kindAsk:
+		n.calls = append(n.calls, envelope[5].(string))
 	case kindReply:
 		var value any
 		must(msgpack.Unmarshal(envelope[3].([]byte), &value))

@@ -1,0 +1,54 @@
+package shardbus
+
+// This file implements lib/wire/CLOSE.md.
+
+// closePhase is how far a session has come in the acknowledged close. It only advances. No call
+// leaves on any session while one awaits FIN_ACK, so a change of nodes keeps the order of calls.
+type closePhase int
+
+const (
+	serving closePhase = iota
+	awaitingFinAck
+	awaitingDone
+	finished
+)
+
+func (s *session) advanceClose(kind uint64) {
+	p := s.peer
+	switch {
+	case kind == kindDrain && s.phase == serving:
+		s.phase = awaitingFinAck
+		s.send(control(kindFin))
+		if s.turns != nil {
+			s.turns.discardAll()
+		}
+		p.problem = fail(ErrUnreachable, "%s: the node is shutting down", s.endpoint)
+		close(s.draining)
+	case kind == kindFinAck && s.phase == awaitingFinAck:
+		s.phase = awaitingDone
+		p.tells.confirm(s.lastTell)
+		p.drain()
+	case kind == kindDone && s.phase == awaitingDone:
+		s.phase = finished
+		signal(s.wake)
+	case kind == kindDone && s.phase != finished:
+		s.lose("the node closed the session without confirming its calls")
+	}
+}
+
+// holdsCalls is true while a new call could overtake those of a closing session.
+func (p *peer) holdsCalls() bool {
+	for _, s := range p.sessions {
+		if s.phase == awaitingFinAck {
+			return true
+		}
+	}
+	return false
+}
+
+// wasDrained is true if the ask went to a node that has since told this peer to use another.
+func (p *peer) wasDrained(m *message) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return m.session != nil && m.session.phase != serving
+}
