@@ -113,7 +113,7 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	}
 	hello := map[string]any{"version": []int{1, 0}, "role": "client", "cluster": config.Cluster,
 		"name": config.Name, "sender": 1 + random()%maxInteger, "max_batch": frameBatch,
-		"features": []string{"lifecycle", "calls", "close"}}
+		"features": []string{"lifecycle", "calls", "close", "enqueue"}}
 	d = &driver{peer: p}
 	if d.addresses, err = parseAddresses(config.Addresses); err != nil {
 		return nil, err

@@ -39,6 +39,8 @@ type Error struct {
 	Text string
 	// RetryAfter is how long the node advises to wait after ErrOverloaded, or 0 without advice.
 	RetryAfter time.Duration
+	// Cause tells errors of one Code apart, as "no_worker" does. It is empty if the node gave none.
+	Cause string
 
 	cause   error
 	fromAPI bool // made by this package, as opposed to a handler's own refusal

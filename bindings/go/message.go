@@ -83,6 +83,18 @@ func (m *message) objection(s *session) *Error {
 	return m.fits(s.welcome)
 }
 
+// explain replaces the error of a node that is too old to know the ask's reserved type.
+func (m *message) explain(err *Error) *Error {
+	switch node := &m.session.welcome; {
+	case err.Code != ErrNoSuchType:
+	case m.typeName == watchType && !node.calls:
+		return fail(ErrVersionMismatch, "the node has no watches; upgrade it to 0.3.0")
+	case m.typeName == enqueueType && !node.enqueue:
+		return fail(ErrVersionMismatch, "node %s has no stored tells; upgrade it to 0.4.0", node.node)
+	}
+	return err
+}
+
 // pack runs for every call with the peer locked, so it avoids reflection and allocation. The result
 // is valid until the session packs the next message.
 func (m *message) pack(s *session, correlation uint64) []byte {

@@ -217,6 +217,9 @@ func (p *peer) resolve(correlation uint64, a answer) {
 	if ask := p.asks[correlation]; ask != nil {
 		delete(p.asks, correlation)
 		p.tells.confirm(ask.tellsBefore)
+		if a.err != nil {
+			a.err = ask.explain(a.err)
+		}
 		ask.done <- a
 	}
 }

@@ -2,6 +2,8 @@ package shardbus
 
 import "context"
 
+const enqueueType = "$enqueue"
+
 // Ref addresses one entity. It is a cheap value that is safe for concurrent use.
 type Ref struct {
 	peer         *peer
@@ -45,6 +47,22 @@ func (r Ref) Tell(ctx context.Context, method string, payload any) error {
 	return nil
 }
 
+// Enqueue sends a stored tell. It returns once the node has committed the message, even if the type
+// has no worker now. The message is then handled once, after those that were enqueued before it, or
+// becomes a dead letter. ErrMailboxFull means that the entity's stored queue is full. Deadlines,
+// operation ids and retries are as for Ask, and a handler's rollback does not take it back.
+func (r Ref) Enqueue(ctx context.Context, method string, payload any) error {
+	m, err := r.message(ctx, method, payload)
+	if err != nil {
+		return err
+	}
+	m.typeName, m.payload = enqueueType, packer{}.array(2).text(m.typeName).bytes(m.payload)
+	if _, err = r.send(ctx, m); err != nil {
+		return err
+	}
+	return nil
+}
+
 // Ask sends a message and decodes the reply as an R. Every error is an *Error. Cancelling ctx ends
 // the wait, removes the ask from its queue, and signals a running handler if that is Cancellable.
 // The deadline covers all attempts of a retried ask.
@@ -73,6 +91,11 @@ func (r Ref) ask(ctx context.Context, method string, payload any) ([]byte, *Erro
 	if err != nil {
 		return nil, err
 	}
+	return r.send(ctx, m)
+}
+
+// send makes an ask of the message, and waits for its reply.
+func (r Ref) send(ctx context.Context, m *message) ([]byte, *Error) {
 	if r.retry != nil || r.peer.hosted != nil { // one deadline covers several waits
 		var cancel func()
 		ctx, cancel = r.peer.withDeadline(ctx)

@@ -2,10 +2,7 @@ package shardbus
 
 // This file implements lib/wire/WATCHES.md.
 
-import (
-	"context"
-	"strings"
-)
+import "context"
 
 const watchType = "$watch"
 
@@ -45,9 +42,6 @@ func (w *watch) next(ctx context.Context) (value []byte, _ *Error) {
 		reply, err := w.peer.read(ctx, message{typeName: watchType, id: m.id, method: "next",
 			payload: pack(m.typeName, m.method, m.payload, w.cursor)})
 		if err != nil {
-			if err.Code == ErrNoSuchType && strings.Contains(err.Text, watchType) {
-				err = fail(ErrVersionMismatch, "the node has no watches; upgrade it to 0.3.0")
-			}
 			return nil, err
 		}
 		var p parser

@@ -46,6 +46,7 @@ const (
 	maxName      = 64
 	maxMethod    = 128
 	maxOperation = 64
+	maxCause     = 64
 	maxText      = 1024
 	maxDepth     = 32
 	maxBatch     = 1024
@@ -87,7 +88,7 @@ type welcome struct {
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
 	calls, workers, views, slots bool
-	close                        bool
+	close, enqueue               bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -287,13 +288,16 @@ func (p *parser) body(kind uint64, items []any) any {
 	case kindReply:
 		return answer{correlation: items[2], payload: p.bytes(items[3])}
 	case kindError:
-		items = p.pad(items, 4, 6)
+		items = p.pad(items, 4, 7)
 		err := p.failure(items[3], items[4])
 		if details, ok := items[5].([]byte); ok && err.Code == ErrInvalidArgument {
 			err = (&Rejected{err.Text, string(details)}).asError()
 		}
 		if ms, _ := items[5].(uint64); err.Code == ErrOverloaded && ms <= uint64(millis(day)) {
 			err.RetryAfter = time.Duration(ms) * time.Millisecond
+		}
+		if cause, _ := items[6].(str); len(cause) <= maxCause && utf8.Valid(cause) {
+			err.Cause = string(cause)
 		}
 		return answer{correlation: items[2], err: err}
 	case kindWelcome:
@@ -357,6 +361,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		views:     features["views"],
 		slots:     features["slots"],
 		close:     features["close"],
+		enqueue:   features["enqueue"],
 		testing:   features["clock"],
 	}
 }

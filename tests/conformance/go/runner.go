@@ -85,6 +85,10 @@ func describe(err error, result object) {
 		must(err)
 		result["reason"], result["details"] = rejected.Reason, hex.EncodeToString(packed)
 	}
+	var detailed *shardbus.Error
+	if errors.As(err, &detailed) && detailed.Cause != "" {
+		result["cause"] = detailed.Cause
+	}
 	result["text"] = err.Error()
 	switch {
 	case errors.As(err, &undelivered):
@@ -188,7 +192,7 @@ func (c *command) run(result object) error {
 		return crashAndAdvance(ctx, c.client())
 	case "flush":
 		return c.client().Flush(ctx)
-	case "ask":
+	case "ask", "enqueue":
 		if c.CancelAfterMs != nil {
 			time.AfterFunc(milliseconds(*c.CancelAfterMs), cancel)
 		}
@@ -216,7 +220,13 @@ func (c *command) run(result object) error {
 }
 
 func (c *command) ask(ctx context.Context, result object) error {
-	value, err := shardbus.Ask[any](ctx, c.entity(""), c.Method, c.payload())
+	var value any
+	var err error
+	if c.Do == "enqueue" {
+		err = c.entity("").Enqueue(ctx, c.Method, c.payload())
+	} else {
+		value, err = shardbus.Ask[any](ctx, c.entity(""), c.Method, c.payload())
+	}
 	if err != nil {
 		return err
 	}
