@@ -52,3 +52,41 @@ func TestNilContainersAreEmptyForOtherLanguages(t *testing.T) {
 		}
 	}
 }
+
+// menu has a second reference to each of the maps that New gave it.
+type menu struct {
+	Kept, Replaced  map[string]int
+	alias, defaults map[string]int `msgpack:"-"`
+}
+
+func newMenu(string) menu {
+	kept, replaced := map[string]int{"a": 1}, map[string]int{"b": 1}
+	return menu{kept, replaced, kept, replaced}
+}
+
+// Databases hold this form since commit f454200a. released_data_test.py loads it in Python.
+func TestAStr32KeyMarksAFieldThatHoldsWhatNewGaveIt(t *testing.T) {
+	const fixture = "df00000002" +
+		"db000000044b657074" + "81a16102" + "a85265706c61636564" + "81a16203"
+	hosted := Type[menu]{Name: "t", Persistence: PersistState, New: newMenu}
+	got := valid(recovered(hosted, valid(hex.DecodeString(fixture))))
+	want := menu{map[string]int{"a": 2}, map[string]int{"b": 3},
+		map[string]int{"a": 2}, map[string]int{"b": 1}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("it loads as %v instead of %v", got, want)
+	}
+	if got.alias["a"] = 9; got.Kept["a"] != 9 {
+		t.Error("the second reference no longer reaches the marked field")
+	}
+
+	k, _ := hosted.compile(Config{})
+	o := object{kind: k}
+	if err := o.load(nil, k.loading); err != nil {
+		t.Fatal(err)
+	}
+	live := o.state.(*menu)
+	live.alias["a"], live.Replaced = 2, map[string]int{"b": 3}
+	if saved := hex.EncodeToString(valid(o.save())); saved != fixture {
+		t.Errorf("it is stored as %s instead of %s", saved, fixture)
+	}
+}

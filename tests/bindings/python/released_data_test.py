@@ -1,5 +1,6 @@
 """What 0.2.0 stored still loads, and its programs can still write."""
 
+import dataclasses
 import json
 import pathlib
 
@@ -39,3 +40,12 @@ def test_a_saved_state_can_become_a_declared_one():
 
 def test_a_message_keeps_its_bytes():
     assert packing.pack(ORDER) == packing.pack_as_0_2(ORDER) == WRITTEN["message"]
+
+
+def test_a_key_that_go_has_marked_is_an_ordinary_key():
+    """The bytes are those of bindings/go/forms_test.go, with "Kept" as a str 32."""
+    data = bytes.fromhex("df00000002 db000000044b657074 81a16102 a85265706c61636564 81a16203")
+    want = {"Kept": {"a": 2}, "Replaced": {"b": 3}}
+    menu = dataclasses.make_dataclass("Menu", [(name, dict[str, int]) for name in want])
+    assert loaded(declaring(menu), data).state == menu(**want)
+    assert loaded(declaring(dict), data).state == want
