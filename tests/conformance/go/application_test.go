@@ -172,9 +172,11 @@ func TestStopReportsAnAbandonedHandler(t *testing.T) {
 }
 
 func TestLargeStatesFollowAcrossNodes(t *testing.T) {
-	first, hosted := startNode(t, "--handoff-timeout=30s"), counters(shardbus.PersistNone)
+	// On a busy machine the race detector can stretch the move beyond the default deadline of 10 s.
+	flags := []string{"--handoff-timeout=30s", "--leave-timeout=90s", "--failure-timeout=30s"}
+	first, hosted := startNode(t, flags...), counters(shardbus.PersistNone)
 	leaving := host(t, hosted, first.address)
-	second := startNode(t, "--handoff-timeout=30s", "--seeds="+first.address)
+	second := startNode(t, append(flags, "--seeds="+first.address)...)
 	client, ctx := connect(t, first.address, second.address), patience(t)
 	each := func(method string, payload any) {
 		inParallel(t, 32, func(i int) error {
