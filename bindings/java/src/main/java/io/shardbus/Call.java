@@ -23,7 +23,11 @@ record Call(Message message, long deadline, boolean repeat, CompletableFuture<?>
 
   /** False for a tell, and for the poll of a watch, which retains no credit at the node. */
   boolean isOrdinaryAsk() {
-    return !isTell() && !message.type().equals(Wire.WATCH_TYPE);
+    return !isTell() && !isWatch();
+  }
+
+  boolean isWatch() {
+    return message.type().equals(Wire.WATCH_TYPE);
   }
 
   void fail(ErrorCode code, String text) {

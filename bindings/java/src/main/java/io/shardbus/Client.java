@@ -23,7 +23,7 @@ public final class Client extends Caller {
    * @throws ShardbusException UNREACHABLE, NOT_AUTHORISED, or another reason why none has
    */
   public static Client connect(Options options) throws InterruptedException {
-    return new Client(Link.open(options, new Role() {}));
+    return new Client(Link.open(options, Role.CLIENT));
   }
 
   /**

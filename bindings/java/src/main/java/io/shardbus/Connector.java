@@ -27,12 +27,14 @@ final class Connector {
   private final Role role;
   private final Keys keys;
   private final Dialer dialer;
-  private final byte[] hello;
+  private final Map<String, Object> commonHello;
   private final ExecutorService dialing = new ThreadPoolExecutor(0, 1, 1, TimeUnit.SECONDS,
       new LinkedBlockingQueue<>(), task -> Threads.daemon("shardbus-dialer", task));
   private CompletableFuture<Dialer.Target> nextTarget;
   private Dialer.Target target;
   private Dealer dealer;
+  private Role declared; // by this attempt's HELLO; null before that
+  private boolean drained; // the latest session
   private int redials;
   private long giveUpAt;
   private long firstHelloAt;
@@ -46,10 +48,9 @@ final class Connector {
     this.role = role;
     this.keys = keys;
     long sender = new SecureRandom().nextLong(1, 1L << 53);
-    Map<String, Object> fields = new HashMap<>(role.hello());
-    fields.putAll(Map.of("version", List.of(1, 0), "sender", sender, "cluster", options.cluster,
-        "name", options.name, "max_batch", Wire.BATCH));
-    hello = Wire.envelope(Wire.HELLO, fields);
+    commonHello = Map.of("version", List.of(1, 0), "sender", sender, "cluster", options.cluster,
+        "name", options.name, "max_batch", Wire.BATCH,
+        "addresses", options.addresses.stream().distinct().count());
     // Workers with the same list would otherwise all go to its first node.
     dialer = new Dialer(options.addresses, keys, role.isWorker() ? (int) (sender % 65_536) : 0);
   }
@@ -65,13 +66,29 @@ final class Connector {
     return allRefuse;
   }
 
+  boolean isDialing() {
+    return dealer != null || nextTarget != null;
+  }
+
+  /** Whether a node may already have begun a session that {@link #poll} has yet to return. */
+  boolean awaitsWelcome() {
+    return dealer != null && declared != null;
+  }
+
+  /** Lets the next attempt start at once, because the node has asked for the move. */
+  void skipPause() {
+    drained = true;
+  }
+
   /** Advances the current attempt, and returns its session once there is one. */
   Session poll(long now) {
-    if (dealer == null && nextTarget == null) {
+    if (!isDialing()) {
       Dialer.Target last = target;
+      boolean asked = drained;
+      drained = false;
       dial(() -> {
         if (last != null) {
-          dialer.succeeded(last);
+          dialer.succeeded(last, asked);
         }
       });
     }
@@ -79,6 +96,7 @@ final class Connector {
       if (dealer == null && nextTarget.isDone()) {
         target = nextTarget.join();
         nextTarget = null;
+        declared = null;
         dealer = new Dealer(context, selector, target, keys);
         giveUpAt = now + PATIENCE_MS;
         firstHelloAt = now;
@@ -102,14 +120,14 @@ final class Connector {
     final Dealer.Failure failure = dealer.failure();
     if (dealer.isConnected() && now >= nextHelloAt) {
       nextHelloAt = now + HELLO_INTERVAL_MS;
-      dealer.send(hello);
+      dealer.send(hello());
       dealer.flush();
     }
     for (Envelope answer = dealer.receive(); answer != null; answer = dealer.receive()) {
       if (answer.kind() == Wire.WELCOME) {
         Welcome welcome = Welcome.of(answer.body(0));
-        role.check(welcome);
-        final Session session = new Session(dealer, welcome, firstHelloAt);
+        declaredRole().check(welcome);
+        final Session session = new Session(dealer, welcome, declaredRole(), firstHelloAt);
         dealer = null;
         error = null;
         allRefuse = false;
@@ -125,6 +143,20 @@ final class Connector {
       dial(() -> dialer.failed(failed, failure == null ? Dealer.Failure.UNREACHABLE : failure));
     }
     return null;
+  }
+
+  // A stopping worker connects only to send its last tells, and must not be given entities.
+  private Role declaredRole() {
+    if (declared == null) {
+      declared = role.isLeaving() ? Role.CLIENT : role;
+    }
+    return declared;
+  }
+
+  private byte[] hello() {
+    Map<String, Object> fields = new HashMap<>(declaredRole().hello());
+    fields.putAll(commonHello);
+    return Wire.envelope(Wire.HELLO, fields);
   }
 
   private void reject(ShardbusException reason, long retryAfterMs) {

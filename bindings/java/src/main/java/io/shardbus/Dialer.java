@@ -75,12 +75,13 @@ final class Dialer {
     return known;
   }
 
-  void succeeded(Target target) {
+  void succeeded(Target target, boolean drained) {
     lastGoodKey = target.serverKey();
     targets.clear();
     refusing.clear();
     tried = 0;
-    retryAfterMs = PAUSE_MS; // or a node that ends each session at once would cause a busy loop
+    // Without a pause, a node that breaks each session at once would cause a busy loop.
+    retryAfterMs = drained ? 0 : PAUSE_MS;
     error = null;
   }
 

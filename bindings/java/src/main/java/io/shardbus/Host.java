@@ -7,7 +7,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
@@ -17,8 +16,8 @@ final class Host implements Role {
   final Map<String, Storage<?>> storages = new HashMap<>();
   final Dispatcher handlers;
   final CompletableFuture<Void> left = new CompletableFuture<>();
-  final AtomicLong progress = new AtomicLong(); // grows with each report and part
   final AtomicReference<String> loss = new AtomicReference<>(); // the first one while leaving
+  volatile long progressedAt = Clock.now(); // by the latest report or part
   volatile Map<String, Long> lostStates = Map.of();
   volatile List<String> abandoned = List.of(); // by the end of the latest session
   private final Map<String, Object> process;
@@ -50,8 +49,8 @@ final class Host implements Role {
   public Map<String, Object> hello() {
     Map<String, Object> behaviours = new HashMap<>();
     types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
-    List<String> features = new ArrayList<>(List.of(
-        "lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock", "slots"));
+    List<String> features = new ArrayList<>(List.of("lifecycle", "durable", "transfer", "pressure",
+        "calls", "workers", "clock", "slots", "close"));
     if (hasViews()) {
       features.add("views");
     }
@@ -84,6 +83,9 @@ final class Host implements Role {
     this.link = link;
     turns = new Turns(this, link, session);
     pauses = new PauseWatch(session.welcome.pingMs(), maxPauseMs);
+    if (leaving) { // its HELLO had already offered the types
+      offerNothing();
+    }
   }
 
   @Override
@@ -103,12 +105,19 @@ final class Host implements Role {
   }
 
   @Override
-  public void received(Envelope envelope) {
-    if (envelope.kind() == Wire.GOODBYE && leaving) {
+  public void received(Session session, Envelope envelope) {
+    boolean current = turns != null && turns.session == session;
+    if (envelope.kind() == Wire.REPLY || envelope.kind() == Wire.ERROR) {
+      session.inbound.received(envelope.size());
+      session.inbound.finished(envelope.size());
+    } else if (envelope.kind() == Wire.GOODBYE && leaving) {
       noteLostStates(envelope.body(0));
-      left.complete(null);
+      if (current) {
+        left.complete(null);
+      }
+    } else if (current) {
+      turns.received(envelope);
     }
-    turns.received(envelope);
   }
 
   @Override
@@ -122,18 +131,25 @@ final class Host implements Role {
   }
 
   @Override
+  public void detached() {
+    left.complete(null);
+  }
+
+  @Override
   public boolean isLeaving() {
     return leaving;
   }
 
   /** Asks the node to deactivate everything; it answers with GOODBYE. */
   void leave() {
-    if (turns == null) {
-      left.complete(null);
-    } else if (!leaving) {
-      turns.sendAfterReports(Wire.envelope(Wire.OFFER, List.of()));
+    if (turns != null && !leaving) {
+      offerNothing();
     }
     leaving = true;
+  }
+
+  private void offerNothing() {
+    turns.sendAfterReports(Wire.envelope(Wire.OFFER, List.of()));
   }
 
   /** Notes that an entity's state or work did not reach the node. */

@@ -16,15 +16,13 @@ import java.util.function.Supplier;
 import org.zeromq.ZMQ;
 
 /**
- * The I/O thread of a client or worker. It owns the socket, the session and the send queue, and
+ * The I/O thread of a client or worker. It owns the sockets, the sessions and the send queue, and
  * never runs application code. Each round sends all new calls together, which batches them.
  */
 final class Link {
   static final System.Logger LOG = new Log();
 
   private static final long TICK_MS = 50;
-  private static final long GOODBYE_MS = 2000;
-  private static final int LINGER_MS = 1000;
 
   final Codec codec;
   final Codec operationCodec;
@@ -43,13 +41,12 @@ final class Link {
   private final Selector selector;
   private final ZMQ.Context context;
   private final Connector connector;
+  private final Sessions sessions;
   private List<Runnable> tasks = new ArrayList<>(); // guarded by this, like the next two
   private boolean woken; // for these tasks
   private boolean attentive = true; // the next round begins within a millisecond
   private volatile boolean stopping;
   private volatile int payloadLimit = Wire.PAYLOAD_BYTES;
-  private Session session;
-  private long nodeLeavesAt;
   private int emptyWakeups;
 
   private Link(Options options, Role role) throws IOException {
@@ -71,6 +68,7 @@ final class Link {
         e.getCause() instanceof ClosedChannelException ? Level.DEBUG : Level.WARNING,
         "JeroMQ reported an error", e));
     connector = new Connector(context, selector, options, keys, role);
+    sessions = new Sessions(this, connector, role);
   }
 
   /** Returns once there is a session, or throws the reason why there is none. */
@@ -287,14 +285,9 @@ final class Link {
   private void round() throws IOException {
     runTasks();
     long now = Clock.now();
-    if (role.isLeaving()) {
-      connector.close();
-    } else if (session == null) {
-      connect(now);
-    }
-    queue.expire(now, () -> session == null
-        ? connector.error().getMessage() : "the node grants no credit; slow down");
-    boolean busy = session != null && exchange(now);
+    connect(now);
+    queue.expire(now, sessions::explainWait);
+    boolean busy = sessions.exchange(now);
     queue.tells.tick(now);
     long patience = Math.min(role.tend(now), callbacks.tend() ? 1 : TICK_MS);
     if (busy) {
@@ -331,78 +324,13 @@ final class Link {
   }
 
   private void connect(long now) {
-    session = connector.poll(now);
+    Session session = sessions.connect(now);
     if (session != null) {
-      LOG.log(Level.DEBUG, "connected to node " + session.welcome.node());
-      nodeLeavesAt = Clock.NEVER;
       payloadLimit = session.welcome.payloadBytes();
-      role.opened(this, session);
       opened.complete(null);
     } else if (!opened.isDone() && connector.allRefuse()) {
       opened.completeExceptionally(connector.error());
     }
-  }
-
-  /** Returns whether anything happened that needs another round. */
-  private boolean exchange(long now) {
-    role.tick(now);
-    // After a node's GOODBYE new messages wait for the next node.
-    if (nodeLeavesAt == Clock.NEVER || role.isLeaving()) {
-      queue.send(session, now);
-    } else if (now >= nodeLeavesAt || !queue.hasOpenAsks() && queue.tells.unconfirmed() == 0) {
-      return endSession("the node shut down");
-    }
-    if (!session.keepAlive(now, queue.tells)) {
-      return endSession("the node is silent");
-    }
-    session.dealer.flush();
-    boolean broken = session.dealer.failure() != null;
-    try {
-      for (int count = 0; count < Wire.BATCH; count++) {
-        Envelope envelope = session.dealer.receive();
-        if (envelope == null) {
-          return broken ? endSession("the connection broke") : count > 0;
-        }
-        session.heard(now);
-        dispatch(envelope, now);
-      }
-      return true;
-    } catch (ShardbusException e) {
-      return endSession(e.getMessage());
-    }
-  }
-
-  /** Throws to end the session. */
-  private void dispatch(Envelope envelope, long now) {
-    switch ((int) Math.min(envelope.kind(), Integer.MAX_VALUE)) {
-      case Wire.REPLY, Wire.ERROR -> queue.answer(envelope, codec);
-      case Wire.PING -> session.send(Wire.envelope(Wire.PONG));
-      case Wire.PONG -> queue.tells.confirm(session.pong());
-      case Wire.CREDIT -> session.grant(envelope.body(0).number(), envelope.body(1).number());
-      case Wire.PRESSURE -> pressure.replace(envelope.body(0).items());
-      case Wire.GOODBYE -> nodeLeavesAt = Math.min(nodeLeavesAt, now + GOODBYE_MS);
-      case Wire.NO_SESSION -> throw envelope.error();
-      case Wire.WELCOME -> {
-        if (Welcome.of(envelope.body(0)).session() != session.welcome.session()) {
-          throw new ShardbusException(ErrorCode.NO_SESSION, "the node began another session");
-        }
-      }
-      default -> {}
-    }
-    role.received(envelope);
-  }
-
-  private boolean endSession(String why) {
-    String cause = role.explainEnd();
-    String text = "the session with node " + session.welcome.node() + " ended: " + why
-        + (cause == null ? "" : ": " + cause);
-    LOG.log(cause == null ? Level.INFO : Level.WARNING, text);
-    session.dealer.close(0);
-    session = null;
-    pressure.replace(List.of());
-    role.closed();
-    queue.sessionEnded(text);
-    return true;
   }
 
   private void shutDown() {
@@ -412,15 +340,7 @@ final class Link {
     try {
       runTasks();
     } finally {
-      connector.close();
-      if (session != null) {
-        role.tick(Clock.now()); // sends the last reports
-        session.send(Wire.envelope(Wire.GOODBYE));
-        session.dealer.flush();
-        session.dealer.close(session.dealer.failure() == null ? LINGER_MS : 0);
-        role.closed();
-      }
-      pressure.replace(List.of());
+      sessions.close();
       queue.stop("this client or worker was closed");
     }
   }

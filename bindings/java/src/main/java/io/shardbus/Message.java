@@ -6,7 +6,7 @@ import java.util.Map;
 record Message(String type, byte[] id, String method, Map<String, Object> headers, byte[] payload,
     Origin origin) {
   /** The session in which the header {@code $act} names the sender. */
-  record Origin(Session session, boolean durable) {}
+  record Origin(Session session, long activation, boolean durable) {}
 
   Message(String type, byte[] id, String method, Map<String, Object> headers, byte[] payload) {
     this(type, id, method, headers, payload, null);

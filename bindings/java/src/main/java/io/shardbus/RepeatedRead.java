@@ -62,7 +62,7 @@ final class RepeatedRead {
   }
 
   // If a node has stopped, another may be up.
-  private static boolean isTransient(ErrorCode code) {
+  static boolean isTransient(ErrorCode code) {
     return code == ErrorCode.STOPPED
         || code.retry() != ErrorCode.Retry.NO && code != ErrorCode.NO_SUCH_TYPE;
   }

@@ -5,13 +5,15 @@ import java.util.Map;
 
 /** How a worker differs from a client, whose behaviour is the default. Called on the I/O thread. */
 interface Role {
+  Role CLIENT = new Role() {};
+
   default boolean isWorker() {
     return false;
   }
 
   /** Returns the keys of HELLO that depend on the role. */
   default Map<String, Object> hello() {
-    return Map.of("role", "client", "features", List.of("lifecycle", "calls"));
+    return Map.of("role", "client", "features", List.of("lifecycle", "calls", "close"));
   }
 
   /** Throws if the node is unsuitable. */
@@ -19,8 +21,8 @@ interface Role {
 
   default void opened(Link link, Session session) {}
 
-  /** Gets every envelope. */
-  default void received(Envelope envelope) {}
+  /** Gets every envelope, also of a session that is closing. */
+  default void received(Session session, Envelope envelope) {}
 
   /** Comes in every round of an open session, before queued messages are sent. */
   default void tick(long now) {}
@@ -35,7 +37,11 @@ interface Role {
     return null;
   }
 
+  /** Comes when the latest session ends or begins to close. */
   default void closed() {}
+
+  /** Comes while the role is leaving, and no node can give it work. */
+  default void detached() {}
 
   /** Returns whether the role wants no further session. */
   default boolean isLeaving() {

@@ -2,8 +2,10 @@ package io.shardbus;
 
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
@@ -13,6 +15,8 @@ import java.util.function.Supplier;
 
 /** Holds calls until a session and credit allow them, and asks until they end. I/O thread only. */
 final class SendQueue {
+  private record Action(long activation, Runnable task) {}
+
   // The node reports timeouts too, and knows better what became of the ask.
   private static final long TIMEOUT_GRACE_MS = 100;
   private static final long SCAN_INTERVAL_MS = 10;
@@ -22,10 +26,11 @@ final class SendQueue {
   private final Capacity capacity;
   private final AskLimit limit; // null for clients
   private final Executor ioThread;
-  private final Queue<Object> waiting = new ArrayDeque<>(); // of Call, or of Runnable
-  private final Map<Long, Call> sent = new HashMap<>();
+  private final Queue<Object> waiting = new ArrayDeque<>(); // of Call, or of Action
+  private final Map<Long, OpenAsk> sent = new HashMap<>();
   private long correlation;
   private long scanAt;
+  private boolean hasNewActions;
 
   SendQueue(Capacity capacity, AskLimit limit, Executor ioThread) {
     this.capacity = capacity;
@@ -44,14 +49,46 @@ final class SendQueue {
     }
   }
 
-  /** Runs the action once all queued calls are sent, unless the session ends first. */
-  void afterQueued(Runnable action) {
-    waiting.add(action);
+  /** Runs the action once an entity's queued calls are sent, unless it is dropped first. */
+  void afterQueued(long activation, Runnable action) {
+    waiting.add(new Action(activation, action));
+    hasNewActions = true;
+  }
+
+  /**
+   * Runs the actions of entities that have no queued call. While calls wait for FIN_ACK, the old
+   * node may itself be waiting for a shard whose move needs one of these.
+   */
+  void runIndependentActions(Session session) {
+    if (!hasNewActions) {
+      return;
+    }
+    hasNewActions = false;
+    Set<Long> senders = new HashSet<>();
+    waiting.removeIf(item -> {
+      Message.Origin origin = item instanceof Call call ? call.message().origin() : null;
+      if (origin != null && origin.session() == session) {
+        senders.add(origin.activation());
+      } else if (item instanceof Action action && !senders.contains(action.activation())) {
+        action.task().run();
+        return true;
+      }
+      return false;
+    });
+  }
+
+  void dropActions() {
+    waiting.removeIf(Action.class::isInstance);
   }
 
   /** Leaves out watches, which any node can continue. */
-  boolean hasOpenAsks() {
-    return sent.values().stream().anyMatch(Call::isOrdinaryAsk);
+  boolean awaitsAnswers(Session session) {
+    return tells.awaits(session.lastTell) || sent.values().stream()
+        .anyMatch(ask -> ask.session() == session && ask.call().isOrdinaryAsk());
+  }
+
+  private boolean hasOpenAsks() {
+    return sent.values().stream().anyMatch(ask -> ask.call().isOrdinaryAsk());
   }
 
   long nextDeadline() {
@@ -65,8 +102,8 @@ final class SendQueue {
       limit.admitWaiting(waiting::add);
     }
     while (!waiting.isEmpty()) {
-      if (waiting.peek() instanceof Runnable action) {
-        action.run();
+      if (waiting.peek() instanceof Action action) {
+        action.task().run();
       } else if (waiting.peek() instanceof Call call) {
         if (!trySend(call, session, now)) {
           return;
@@ -87,7 +124,7 @@ final class SendQueue {
       return true;
     }
     if (!call.message().adaptTo(session)) {
-      refuseStale(call);
+      refuseStale(call, session);
       return true;
     }
     if (!session.hasCredit(call.message().size())) {
@@ -100,9 +137,9 @@ final class SendQueue {
     }
     session.spend(envelope);
     if (call.isTell()) {
-      tells.markSent();
+      session.lastTell = tells.markSent();
     } else {
-      sent.put(correlation, call);
+      sent.put(correlation, new OpenAsk(call, session));
       withdrawOnCancel(call.result(), session, correlation++);
     }
     return true;
@@ -118,17 +155,18 @@ final class SendQueue {
   }
 
   private void withdraw(Session session, long number) {
-    Call ask = sent.get(number);
+    OpenAsk ask = sent.get(number);
     if (ask != null) {
-      session.send(Wire.array(Wire.WITHDRAW, 0, number, ask.message().type(), ask.message().id()));
+      Message message = ask.call().message();
+      session.send(Wire.array(Wire.WITHDRAW, 0, number, message.type(), message.id()));
     }
   }
 
-  private void refuseStale(Call call) {
+  private void refuseStale(Call call, Session session) {
     String text = "a message to " + call.message().type() + " was not sent, because its durable "
         + "sender ended with the previous session; send it again from the new object";
     if (call.isTell()) {
-      tells.markSent(); // the next confirmation settles it
+      session.lastTell = tells.markSent(); // the next confirmation settles it
       tells.report(new ShardbusException(ErrorCode.STALE_OWNER, text));
     } else {
       end(call).fail(ErrorCode.STALE_OWNER, text);
@@ -140,9 +178,10 @@ final class SendQueue {
     ShardbusException error = answer.kind() == Wire.ERROR ? answer.error(codec) : null;
     byte[] payload = error == null ? answer.body(0).bytes() : null;
     if (!answer.correlation().isNil()) {
-      Call call = sent.remove(answer.correlation().number());
-      if (call != null) {
-        end(call).done().accept(payload, error);
+      OpenAsk ask = sent.remove(answer.correlation().number());
+      if (ask != null) {
+        end(ask.call());
+        ask.answer(payload, error);
       }
     } else if (error != null) {
       tells.report(error);
@@ -159,7 +198,8 @@ final class SendQueue {
     removeUnsent(call -> isDue(call.deadline(), now) || !call.isTell() && call.result().isDone(),
         ErrorCode.EXPIRED, call -> late + why.get(),
         call -> late + (hasOpenAsks() ? limit.explain(call) : why.get()));
-    sent.values().removeIf(call -> {
+    sent.values().removeIf(ask -> {
+      Call call = ask.call();
       boolean due = isDue(call.deadline() + TIMEOUT_GRACE_MS, now);
       if (due) {
         end(call).fail(ErrorCode.TIMEOUT, "no reply from " + call.message().type() + "."
@@ -178,15 +218,25 @@ final class SendQueue {
   }
 
   /** What was sent may have taken effect; what was not waits for the next session. */
-  void sessionEnded(String why) {
-    waiting.removeIf(Runnable.class::isInstance);
-    tells.lose(why, false);
-    sent.values().forEach(call -> end(call).fail(ErrorCode.UNKNOWN_OUTCOME, why));
-    sent.clear();
+  void sessionEnded(Session session, String why) {
+    if (tells.awaits(session.lastTell)) { // only one session at a time has unconfirmed tells
+      tells.lose(why, false);
+    }
+    abandon(ask -> ask.session() == session, why);
+  }
+
+  private void abandon(Predicate<OpenAsk> which, String why) {
+    sent.values().removeIf(ask -> {
+      boolean matches = which.test(ask);
+      if (matches) {
+        end(ask.call()).fail(ErrorCode.UNKNOWN_OUTCOME, why);
+      }
+      return matches;
+    });
   }
 
   void stop(String why) {
-    sessionEnded(why);
+    abandon(ask -> true, why);
     removeUnsent(call -> true, ErrorCode.STOPPED, call -> why, call -> why);
     tells.lose(why, true);
     tells.tick(Clock.NEVER);

@@ -13,6 +13,11 @@ final class Session {
 
   final Dealer dealer;
   final Welcome welcome;
+  final Role role; // as its HELLO declared
+  final InboundCredit inbound = new InboundCredit(this); // only a worker grants any
+  final CloseHandshake handshake = new CloseHandshake();
+  final Release03Goodbye goodbye = new Release03Goodbye();
+  long lastTell; // the ledger's number of the latest tell that it carried
   private final Queue<Ping> pings = new ArrayDeque<>();
   private long grantedCount;
   private long grantedBytes;
@@ -25,9 +30,10 @@ final class Session {
   private volatile long leasedUntil;
   private volatile long unreadBytes;
 
-  Session(Dealer dealer, Welcome welcome, long helloSentAt) {
+  Session(Dealer dealer, Welcome welcome, Role role, long helloSentAt) {
     this.dealer = dealer;
     this.welcome = welcome;
+    this.role = role;
     dealer.applyLimits(welcome);
     grant(welcome.creditCount(), welcome.creditBytes());
     pingedAt = helloSentAt;
@@ -70,7 +76,7 @@ final class Session {
     heardAt = now;
   }
 
-  /** Returns the number of tells that had been sent before the PING that this answers. */
+  /** Returns the number of the last tell that was sent before the PING that this answers. */
   long pong() {
     Ping ping = pings.poll();
     if (ping == null) {
@@ -95,9 +101,9 @@ final class Session {
     long period = welcome.leaseMs() == 0
         ? interval : Math.min(interval, welcome.leaseMs() / PINGS_PER_LEASE);
     if (now - pingedAt >= period
-        || pings.isEmpty() && (tells.unconfirmed() > 0 || unreadBytes > UNREAD_BYTES_MAX / 4)) {
+        || pings.isEmpty() && (tells.awaits(lastTell) || unreadBytes > UNREAD_BYTES_MAX / 4)) {
       pingedAt = now;
-      pings.add(new Ping(now, tells.sent(), sentBytes));
+      pings.add(new Ping(now, lastTell, sentBytes));
       send(Wire.envelope(Wire.PING));
     }
     return now - heardAt < Math.max(SILENT_PINGS * interval, welcome.leaseMs());

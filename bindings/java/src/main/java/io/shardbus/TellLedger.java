@@ -25,12 +25,18 @@ final class TellLedger {
     accepted++;
   }
 
-  void markSent() {
-    sent++;
+  /** Returns the tell's number. */
+  long markSent() {
+    return ++sent;
   }
 
-  long sent() {
-    return sent;
+  boolean hasUnsent() {
+    return sent < accepted;
+  }
+
+  /** Whether the tell with this number is still unconfirmed. */
+  boolean awaits(long number) {
+    return number > settled;
   }
 
   /** Grows while tells are delivered. Any thread may ask. */
@@ -38,7 +44,7 @@ final class TellLedger {
     return settled;
   }
 
-  long unconfirmed() {
+  private long unconfirmed() {
     return sent - settled;
   }
 

@@ -40,7 +40,7 @@ final class Turns {
     this.host = host;
     this.link = link;
     this.session = session;
-    credit = new InboundCredit(session);
+    credit = session.inbound;
     parts = new Parts(session);
     reports = new Reports(session);
     slots = new Slots(host.handlers.pool, reports);
@@ -66,10 +66,6 @@ final class Turns {
 
   void received(Envelope envelope) {
     switch ((int) Math.min(envelope.kind(), Integer.MAX_VALUE)) {
-      case Wire.REPLY, Wire.ERROR -> {
-        credit.received(envelope.size());
-        credit.finished(envelope.size());
-      }
       case Wire.INVOKE -> {
         credit.received(envelope.size());
         add(new Turn(envelope, null));
@@ -89,7 +85,7 @@ final class Turns {
       case Wire.CLOCK -> setClock(envelope.body(0).number(), envelope.body(1).number());
       case Wire.PART -> parts.receive(envelope.body(0).number(), envelope.body(1).bytes());
       case Wire.PART_ACK -> {
-        host.progress.incrementAndGet();
+        host.progressedAt = Clock.now();
         parts.acknowledge(envelope.body(0).number());
       }
       case Wire.PONG -> { // renews the lease and relieves congestion
@@ -161,7 +157,7 @@ final class Turns {
     if (ended) {
       return;
     }
-    host.progress.incrementAndGet();
+    host.progressedAt = Clock.now();
     // Answers do not wait for credit: the asks that hold it may be waiting for them.
     report.answers().forEach(session::spend);
     report.effects().forEach(this::sendAfterReports);
@@ -190,7 +186,7 @@ final class Turns {
   private void complete(Turn turn, Report.Outcome outcome, byte[] data) {
     if (turn.reason == StopReason.MOVED) {
       // The entity's next host must not overtake the messages that it sent from here.
-      link.queue.afterQueued(() -> {
+      link.queue.afterQueued(turn.activation, () -> {
         reports.add(turn, outcome, data);
         reports.flush();
       });

@@ -19,6 +19,9 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
   /** A value that was given to a read, which its caller may have ended at the same moment. */
   private record Offer(byte[] cursor, Object value) {}
 
+  /** An answer with neither a cursor nor a value. */
+  static final byte[] ASK_AGAIN = Wire.array(null, null);
+
   private final Link link;
   private final Message watched;
   private final Type valueType;
@@ -117,7 +120,7 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
       }
       if (changed) {
         offer = new Offer(answer.at(0).bytes(), value);
-      } else {
+      } else if (!answer.at(0).isNil()) {
         cursor = answer.at(0).bytes();
       }
     }

@@ -21,6 +21,11 @@ record Welcome(long session, String node, long creditCount, long creditBytes, in
     return features.contains("slots");
   }
 
+  /** Whether the node has the feature of lib/wire/CLOSE.md. */
+  boolean hasClose() {
+    return features.contains("close");
+  }
+
   /** Whether the node has the feature of lib/wire/CALLS.md. */
   boolean hasCalls() {
     return features.contains("calls");

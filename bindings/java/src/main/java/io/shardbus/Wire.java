@@ -23,6 +23,10 @@ final class Wire {
   static final int CREDIT = 17;
   static final int PRESSURE = 21;
   static final int WITHDRAW = 22;
+  static final int DRAIN = 23;
+  static final int FIN = 24;
+  static final int FIN_ACK = 25;
+  static final int DONE = 26;
   static final int OFFER = 73;
   static final int INVOKE = 74;
   static final int ACTIVATE = 75;

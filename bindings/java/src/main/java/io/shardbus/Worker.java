@@ -78,9 +78,9 @@ public final class Worker extends Caller {
 
   /**
    * Finishes running handlers and hands all entities and their states to the node. Messages that
-   * have not started after 2 s, or half the timeout, go back too. A handler that outlasts the
-   * timeout is interrupted, and its entity's unsaved state is lost. States that no other host takes
-   * are not an error; see {@link #lostStates}.
+   * have not started after half the timeout go back too. A handler that outlasts the timeout is
+   * interrupted, and its entity's unsaved state is lost. States that no other host takes are not
+   * an error; see {@link #lostStates}.
    *
    * @throws ShardbusException once it is closed: TIMEOUT in that case, UNKNOWN_OUTCOME if an entity
    *     could not be saved or was dropped, or what {@link #flush} would report
@@ -88,10 +88,7 @@ public final class Worker extends Caller {
   @Override
   public void close(Duration timeout) {
     long timeoutMs = Checks.millis("timeout", timeout, 0);
-    final boolean stuck = link.execute(host::leave)
-        && !Threads.await(host.left, Math.min(2000, timeoutMs / 2), () -> 0)
-        && link.execute(host::returnUnstarted)
-        && !Threads.await(host.left, timeoutMs, host.progress::get);
+    final boolean stuck = link.execute(host::leave) && !awaitHandoff(timeoutMs);
     ShardbusException undelivered = link.close(timeoutMs);
     host.handlers.pool.shutdownNow();
     String loss = host.loss.getAndSet(null);
@@ -107,6 +104,22 @@ public final class Worker extends Caller {
     if (undelivered != null) {
       throw undelivered;
     }
+  }
+
+  /** Returns false once the handoff has made no progress for the timeout. */
+  private boolean awaitHandoff(long timeoutMs) {
+    long began = Clock.now();
+    if (Threads.await(host.left, timeoutMs / 2, () -> 0) || !link.execute(host::returnUnstarted)) {
+      return true;
+    }
+    long waitMs = timeoutMs - timeoutMs / 2;
+    while (!Threads.await(host.left, waitMs, () -> 0)) {
+      waitMs = Math.max(began, host.progressedAt) + timeoutMs - Clock.now();
+      if (waitMs <= 0) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /** Says, after closing, how many in-memory states were lost with their last host, by type. */
