@@ -80,6 +80,7 @@ final class Runner {
         result.put("error", flush ? "undelivered" : error.code().wireName())
             .put("code", error.number()).put("may_have_happened", error.code().mayHaveHappened())
             .put("text", error.text());
+        error.causeCode().ifPresent(code -> result.put("cause", code));
       }
     }
     return result;
@@ -106,7 +107,7 @@ final class Runner {
       case "run" -> runUntilSignal(workers.get(worker), command);
       case "crash_and_advance" -> crashAndAdvance(clients.get(client));
       case "flush" -> clients.get(client).flush(timeout(command)).get();
-      case "ask" -> result.put("value", packed(ask(command, result)));
+      case "ask", "enqueue" -> result.put("value", packed(ask(command, result)));
       case "begin" -> groups.put(name, begin(command));
       case "cancel" -> result.set("results", JSON.valueToTree(groups.get(name).stream()
           .map(ask -> ask.cancel(true) ? Map.of("error", "cancelled") : Map.of()).toList()));
@@ -158,8 +159,11 @@ final class Runner {
   }
 
   private Object ask(JsonNode command, ObjectNode result) throws Exception {
-    CompletableFuture<Object> reply = entity(command, "")
-        .ask(command.get("method").asText(), payload(command), Object.class);
+    EntityRef entity = entity(command, "");
+    String method = command.get("method").asText();
+    CompletableFuture<?> reply = command.get("do").asText().equals("enqueue")
+        ? entity.enqueue(method, payload(command))
+        : entity.ask(method, payload(command), Object.class);
     if (command.has("cancel_after_ms")) {
       CompletableFuture.delayedExecutor(
           command.get("cancel_after_ms").asLong(), TimeUnit.MILLISECONDS)

@@ -17,6 +17,9 @@ import java.util.function.Predicate;
 final class AskLimit {
   private record Key(String type, String method, int depth) {
     static Key of(Message ask) {
+      if (ask.type().equals(Wire.ENQUEUE_TYPE)) {
+        return new Key(ask.type(), "", 0); // one group keeps stored tells in order
+      }
       Object chain = ask.headers().get("$chain");
       return new Key(ask.type(), ask.method(), chain instanceof List<?> links ? links.size() : 0);
     }

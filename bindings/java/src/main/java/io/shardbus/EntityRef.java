@@ -23,6 +23,8 @@ public final class EntityRef {
 
   // The most that a poll adds to the watched payload: a type, a method, a cursor and their headers.
   private static final int POLL_BYTES = Wire.TYPE_BYTES + Wire.METHOD_BYTES + 64 + 12;
+  // The most that a stored tell adds to its payload: a type and three headers.
+  private static final int ENQUEUE_BYTES = Wire.TYPE_BYTES + 8;
 
   private final Link link;
   private final Context sender; // null outside handlers
@@ -117,7 +119,7 @@ public final class EntityRef {
   /** Returns null if the tell went to a durable entity's outbox, or waits for its changes. */
   private Message prepareTell(String method, Object payload) {
     Map<String, Object> headers = headers();
-    Message tell = message(method, headers, payload);
+    Message tell = message(method, headers, payload, false);
     if (sender == null) {
       return tell;
     }
@@ -138,12 +140,25 @@ public final class EntityRef {
    * retries, and signals a running handler that is {@link EntityType#cancellable}.
    */
   public <R> CompletableFuture<R> ask(String method, Object payload, Class<R> replyType) {
-    return send(method, payload, replyType);
+    return send(method, payload, replyType, false);
   }
 
   /** As {@link #ask(String, Object, Class)}, for a generic reply type. */
   public <R> CompletableFuture<R> ask(String method, Object payload, TypeReference<R> replyType) {
-    return send(method, payload, replyType.getType());
+    return send(method, payload, replyType.getType(), false);
+  }
+
+  /**
+   * Stores a message, and completes once it is committed, even if the type has no worker now. The
+   * entity then handles it once, in the order of these calls, or it becomes a dead letter.
+   * Timeouts, operation ids, retries and cancellation are those of an ask. Like an ask, it is not
+   * undone when the handler that sent it rolls back.
+   *
+   * <p>It fails with MAILBOX_FULL if the entity's stored queue is full, with CONFIG_MISMATCH if the
+   * node has no store, and with VERSION_MISMATCH if a node is too old.
+   */
+  public CompletableFuture<Void> enqueue(String method, Object payload) {
+    return send(method, payload, Void.class, true);
   }
 
   /**
@@ -180,7 +195,8 @@ public final class EntityRef {
     return ask("$passivate", null, Boolean.class);
   }
 
-  private <R> CompletableFuture<R> send(String method, Object payload, Type replyType) {
+  private <R> CompletableFuture<R> send(
+      String method, Object payload, Type replyType, boolean stored) {
     Objects.requireNonNull(replyType);
     CompletableFuture<R> result = new CompletableFuture<>();
     if (sender != null) {
@@ -196,9 +212,9 @@ public final class EntityRef {
         // Nobody can repeat this id after the deadline, so the node may forget it then.
         headers.put("$keep", Math.max(1, deadline - Clock.now()));
       }
-      Call call = new Call(message(method, headers, payload), deadline, false, result,
+      Call call = new Call(message(method, headers, payload, stored), deadline, false, result,
           (reply, e) -> link.complete(result, e, () -> link.codec.decode(reply, replyType)));
-      call = settings.operation() == null ? call : withOldForm(call, payload);
+      call = stored || settings.operation() == null ? call : withOldForm(call, payload);
       if (sender == null || !sender.hold(call, this::start)) {
         start(call);
       }
@@ -253,11 +269,17 @@ public final class EntityRef {
     return headers;
   }
 
-  private Message message(String method, Map<String, Object> headers, Object payload) {
+  private Message message(
+      String method, Map<String, Object> headers, Object payload, boolean stored) {
     Checks.text("the method", method, 0, Wire.METHOD_BYTES);
     Codec codec = settings.operation() == null ? link.codec : link.operationCodec;
-    return new Message(type, id, method, headers, codec.encode(payload, link.payloadLimit()),
-        sender == null ? null : sender.origin);
+    Message.Origin origin = sender == null ? null : sender.origin;
+    if (stored) {
+      byte[] packed = codec.encode(payload, link.payloadLimit() - ENQUEUE_BYTES);
+      return new Message(Wire.ENQUEUE_TYPE, id, method, headers, Wire.array(type, packed), origin);
+    }
+    return new Message(
+        type, id, method, headers, codec.encode(payload, link.payloadLimit()), origin);
   }
 
   @Override

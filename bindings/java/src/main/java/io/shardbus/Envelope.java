@@ -7,6 +7,8 @@ import org.msgpack.value.Value;
 
 /** A received envelope and its encoded size, which counts against credit. */
 record Envelope(long kind, Field fields, int size) {
+  private static final int CAUSE_BYTES = 64;
+
   /** Splits a frame. Throws MALFORMED if any part of it is no envelope. */
   static List<Envelope> split(byte[] frame) {
     Unpacker in = new Unpacker(frame);
@@ -32,14 +34,19 @@ record Envelope(long kind, Field fields, int size) {
   ShardbusException error(Codec codec) {
     return body(0).number() == ErrorCode.INVALID_ARGUMENT.number()
         && body(2).value().isBinaryValue()
-        ? RejectedException.received(body(1).text(), body(2).bytes(), codec) : error();
+        ? RejectedException.received(body(1).text(), body(2).bytes(), codec, cause()) : error();
   }
 
   /** Returns the content of an error, REJECT or NO_SESSION. */
   ShardbusException error() {
     return kind == Wire.ERROR
-        ? new ShardbusException((int) body(0).number(), body(1).text(), retryAfter())
+        ? new ShardbusException((int) body(0).number(), body(1).text(), retryAfter(), cause())
         : new ShardbusException((int) body(0).get("code").number(), body(0).get("text").text());
+  }
+
+  private String cause() {
+    int length = body(3).value().isStringValue() ? body(3).bytes().length : 0;
+    return length > 0 && length <= CAUSE_BYTES ? body(3).text() : null;
   }
 
   private Duration retryAfter() {

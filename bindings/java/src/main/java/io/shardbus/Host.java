@@ -50,7 +50,7 @@ final class Host implements Role {
     Map<String, Object> behaviours = new HashMap<>();
     types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
     List<String> features = new ArrayList<>(List.of("lifecycle", "durable", "transfer", "pressure",
-        "calls", "workers", "clock", "slots", "close"));
+        "calls", "workers", "clock", "slots", "close", "enqueue"));
     if (hasViews()) {
       features.add("views");
     }

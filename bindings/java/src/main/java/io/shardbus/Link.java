@@ -230,7 +230,7 @@ final class Link {
       problem = problem == null ? later : problem;
     }
     // A new one has the caller's stack, and may be added to one that a flush has thrown.
-    return problem == null ? null : new ShardbusException(problem.number(), problem.text());
+    return problem == null ? null : ShardbusException.copyOf(problem);
   }
 
   private CompletableFuture<ShardbusException> drain(long patienceMs) {

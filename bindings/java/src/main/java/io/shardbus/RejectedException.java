@@ -33,21 +33,22 @@ public final class RejectedException extends ShardbusException {
    * @param details like a payload, but at most 64 KiB; otherwise the handler fails
    */
   public RejectedException(String reason, Object details) {
-    this(reason, details, null, null);
+    this(reason, details, null, null, null);
     Checks.text("the rejection's name", reason, 1, NAME_BYTES);
     Checks.require(reason.chars().noneMatch(Character::isISOControl),
         "the rejection's name \"" + reason + "\" has a control character; leave it out");
   }
 
-  private RejectedException(String reason, Object given, byte[] received, Codec codec) {
-    super(ErrorCode.REJECTED, reason);
+  private RejectedException(
+      String reason, Object given, byte[] received, Codec codec, String cause) {
+    super(ErrorCode.REJECTED.number(), reason, null, cause);
     this.given = given;
     this.received = received;
     this.codec = codec;
   }
 
-  static RejectedException received(String reason, byte[] details, Codec codec) {
-    return new RejectedException(reason, null, details, codec);
+  static RejectedException received(String reason, byte[] details, Codec codec, String cause) {
+    return new RejectedException(reason, null, details, codec, cause);
   }
 
   /** Returns the name that the handler chose, such as "seat_taken". */

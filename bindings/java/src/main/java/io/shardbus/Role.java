@@ -13,7 +13,7 @@ interface Role {
 
   /** Returns the keys of HELLO that depend on the role. */
   default Map<String, Object> hello() {
-    return Map.of("role", "client", "features", List.of("lifecycle", "calls", "close"));
+    return Map.of("role", "client", "features", List.of("lifecycle", "calls", "close", "enqueue"));
   }
 
   /** Throws if the node is unsuitable. */

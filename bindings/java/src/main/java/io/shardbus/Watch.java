@@ -106,7 +106,7 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
     }
     started.thenAccept(reply -> answered(result, Field.parse(reply))).whenComplete((none, e) -> {
       if (e != null && !result.isDone()) {
-        end(explain(Threads.unwrap(e)));
+        end(Threads.unwrap(e));
       }
     });
   }
@@ -152,12 +152,5 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
     if (waiting != null) {
       waiting.completeExceptionally(error);
     }
-  }
-
-  private static Throwable explain(Throwable error) {
-    boolean old = error instanceof ShardbusException e && e.code() == ErrorCode.NO_SUCH_TYPE
-        && e.text().contains(Wire.WATCH_TYPE);
-    return !old ? error : new ShardbusException(
-        ErrorCode.VERSION_MISMATCH, "the node has no watches; upgrade it to 0.3.0");
   }
 }

@@ -26,6 +26,11 @@ record Welcome(long session, String node, long creditCount, long creditBytes, in
     return features.contains("close");
   }
 
+  /** Whether the node has the feature of lib/wire/ENQUEUE.md. */
+  boolean hasEnqueue() {
+    return features.contains("enqueue");
+  }
+
   /** Whether the node has the feature of lib/wire/CALLS.md. */
   boolean hasCalls() {
     return features.contains("calls");

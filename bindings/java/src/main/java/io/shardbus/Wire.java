@@ -46,6 +46,7 @@ final class Wire {
   static final int BATCH = 1024;
   static final long TIME_LEFT_MS = 86_400_000;
   static final String WATCH_TYPE = "$watch";
+  static final String ENQUEUE_TYPE = "$enqueue";
 
   private static final int TEXT_BYTES = 1024;
   private static final int GREETED = 1;
