@@ -21,6 +21,7 @@ final class Connector {
   private static final long HELLO_INTERVAL_MS = 1000;
   private static final long PATIENCE_MS = 3000;
   private static final int REDIALS = 3; // within that time, of stalled connections
+  private static final long GREETING_CHECK_MS = 5;
 
   private final ZMQ.Context context;
   private final Selector selector;
@@ -80,6 +81,11 @@ final class Connector {
     drained = true;
   }
 
+  /** Returns the most milliseconds until the next {@link #poll}. */
+  long patienceMs() {
+    return dealer != null && dealer.awaitsGreeting() ? GREETING_CHECK_MS : Clock.NEVER;
+  }
+
   /** Advances the current attempt, and returns its session once there is one. */
   Session poll(long now) {
     if (!isDialing()) {
@@ -102,8 +108,7 @@ final class Connector {
         firstHelloAt = now;
         nextHelloAt = now;
         redials = 0;
-      } else if (dealer != null && redials < REDIALS && dealer.isStalled(now)) {
-        redials++;
+      } else if (dealer != null && needsRedial(now)) {
         closeDealer();
         dealer = new Dealer(context, selector, target, keys);
       }
@@ -114,6 +119,10 @@ final class Connector {
       reject(new ShardbusException(ErrorCode.UNREACHABLE, "cannot use a socket: " + e, e), 0);
     }
     return null;
+  }
+
+  private boolean needsRedial(long now) {
+    return dealer.isUnpolled(now) || dealer.isStalled(now) && redials++ < REDIALS;
   }
 
   private Session handshake(long now) {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.Inet6Address;
+import java.nio.channels.SelectableChannel;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.util.ArrayDeque;
@@ -25,6 +26,7 @@ final class Dealer {
   private static final int EVENTS = ZMQ.EVENT_HANDSHAKE_PROTOCOL | ZMQ.EVENT_CONNECT_RETRIED
       | ZMQ.HANDSHAKE_FAILED_AUTH | ZMQ.EVENT_DISCONNECTED | ZMQ.EVENT_CONNECTED;
   private static final long STALL_MS = 200;
+  private static final long UNPOLLED_MS = 20;
 
   private final ZMQ.Socket socket;
   private final SelectionKey registration;
@@ -34,6 +36,8 @@ final class Dealer {
   private int framed;
   private int frameBytes = FLUSH_BYTES;
   private int batch = 1;
+  private long unpolledSince = Clock.NEVER;
+  private volatile SelectableChannel channel; // null until TCP has connected
   private volatile boolean connected;
   private volatile long dialedAt;
   private volatile long stalledAt = Clock.NEVER;
@@ -53,6 +57,9 @@ final class Dealer {
         socket.setCurveServerKey(target.serverKey().getBytes(UTF_8));
       }
       socket.base().setEventHook(event -> {
+        if (event.event == ZMQ.EVENT_CONNECTED && event.arg instanceof SelectableChannel tcp) {
+          channel = tcp;
+        }
         observe(event.event);
         selector.wakeup();
       }, EVENTS);
@@ -88,6 +95,20 @@ final class Dealer {
   /** Whether the greeting is overdue. Even without a send, JeroMQ sometimes stops polling. */
   boolean isStalled(long now) {
     return !connected && now >= stalledAt && failure() == null;
+  }
+
+  boolean awaitsGreeting() {
+    return channel != null && !connected && failure() == null;
+  }
+
+  /**
+   * Whether JeroMQ has stopped polling, which this notices long before {@link #isStalled}. Traffic
+   * on another socket makes that likely. A healthy channel has no selector for only a moment.
+   */
+  boolean isUnpolled(long now) {
+    boolean unpolled = awaitsGreeting() && !channel.isRegistered();
+    unpolledSince = unpolled ? Math.min(unpolledSince, now) : Clock.NEVER;
+    return unpolled && now - unpolledSince >= UNPOLLED_MS;
   }
 
   /** Returns null while the connection may work. Read it before the last {@link #receive}. */

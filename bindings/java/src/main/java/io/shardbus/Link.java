@@ -290,6 +290,7 @@ final class Link {
     boolean busy = sessions.exchange(now);
     queue.tells.tick(now);
     long patience = Math.min(role.tend(now), callbacks.tend() ? 1 : TICK_MS);
+    patience = Math.min(patience, connector.patienceMs());
     if (busy) {
       emptyWakeups = 0;
     } else {
