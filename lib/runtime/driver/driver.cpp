@@ -112,13 +112,15 @@ void Driver::leave(Time now, StopStage stage) {
 // --- outputs ---
 
 void Driver::step(Time now) {
-  if (!started()) return;
+  if (!started()) return sync_joining();
   control_->on_tick(now);
   apply_outputs();
   if (config_.downing.policy == DowningPolicy::lease_majority) arbitrate(now);
   sync_cluster();
+  sync_joining();
   sync_members();
   sync_fingerprints();
+  sync_queue_support();
   sync_side(now);
   sync_lease();
   measure(now);
@@ -219,6 +221,12 @@ void Driver::disconnect(const control::DisconnectNode& output) {
   });
 }
 
+void Driver::sync_joining() {
+  const bool joining = !leaving() && !(started() && control_->knows_cluster());
+  if (std::exchange(synced_.joining, joining) == joining) return;
+  port_.run([joining](DataPlane& plane) { plane.cluster().set_joining(joining); });
+}
+
 void Driver::sync_cluster() {
   if (control_->cluster_id() != synced_.cluster_id) {
     synced_.cluster_id = control_->cluster_id();
@@ -255,6 +263,12 @@ void Driver::sync_fingerprints() {
   port_.run([by_bytes](DataPlane& plane) {
     plane.cluster().set_fingerprints(by_bytes ? FingerprintBy::bytes : FingerprintBy::value);
   });
+}
+
+void Driver::sync_queue_support() {
+  const QueueSupport support = control_->queue_support();
+  if (support == QueueSupport::unknown || std::exchange(synced_.queues, support) == support) return;
+  port_.run([support](DataPlane& plane) { plane.cluster().set_queue_support(support); });
 }
 
 void Driver::sync_side(Time now) {

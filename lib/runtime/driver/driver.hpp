@@ -79,10 +79,12 @@ class Driver {
     Stamp agreed;
     ClusterSide side;
     bool by_bytes = false;
+    QueueSupport queues = QueueSupport::unknown;
     Time side_due{};
     Time busy_due{};
     Time strict_until{};
     std::vector<std::string> only_here;
+    bool joining = false;
     bool leave_begun = false;
     Standing standing;
   };
@@ -94,8 +96,10 @@ class Driver {
   void connect(const NodeInfo& node);
   void disconnect(const control::DisconnectNode& output);
   void sync_cluster();
+  void sync_joining();
   void sync_members();
   void sync_fingerprints();
+  void sync_queue_support();
   void sync_side(Time now);
   void sync_lease();
   void sync_standing(bool left);

@@ -8,6 +8,7 @@
 #include "base/raised.hpp"
 #include "runtime/entity/entity_table.hpp"
 #include "shardbus/store.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -15,8 +16,9 @@ Errc HeldQueues::hold(HeldMessages& queue, const wire::Message& message, std::ui
                       Time deadline, Errc ends_in) {
   const DataConfig& config = context_.config;
   Duration wait = config.held_wait;
+  if (message.type == wire::kEnqueue) ends_in = Errc::expired;  // it is hosted on demand
   if (ends_in == Errc::no_such_type) {
-    wait = config.unknown_type_wait;
+    if (!context_.joining) wait = config.unknown_type_wait;
     // So that whoever asks hears why before its own deadline, which says nothing.
     if (deadline != kNever) wait = std::min(wait, (deadline - context_.now) * 3 / 4);
   }
@@ -108,7 +110,7 @@ void HeldQueues::adopt(Type& type, HeldMessages queue) {
     Shard& shard = type.shards[id->value];
     shards_.note_client(shard, held.client);
     held.until = std::min(held.deadline, context_.now + context_.config.held_wait);
-    held.ends_in = shards_.ends_in(type, shard);
+    if (type.name != wire::kEnqueue) held.ends_in = shards_.ends_in(type, shard);
     shard.held.push_back(std::move(held));
   }
   end(refused);
@@ -220,12 +222,13 @@ bool HeldQueues::was_hosted(const std::string& type) {
 void HeldQueues::end(const std::vector<HeldMessage>& over) {
   for (const HeldMessage& held : over) {
     const wire::Envelope envelope = wire::own_envelope(held.envelope);
-    std::string type(envelope.message.type);
-    if (held.ends_in == Errc::no_such_type && was_hosted(type)) type = no_worker_hosts(type);
+    const std::string type(envelope.message.type);
+    const bool unhosted = held.ends_in == Errc::no_such_type && was_hosted(type);
+    const Status error = unhosted ? no_worker_hosts(type) : Status(held.ends_in, type);
     if (held.slot == 0) {
-      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, held.ends_in, type);
+      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, error.code(), error.text());
     } else if (auto ask = asks_.slots().close(held.slot)) {
-      asks_.fail(std::move(*ask), held.ends_in, asks_.why_unsent(type));
+      asks_.fail_unsent(std::move(*ask), error);
     }
   }
 }

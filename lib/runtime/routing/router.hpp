@@ -42,6 +42,13 @@ class Router final : public LocalSender {
   void set_watches(Watches watches) { watches_ = std::move(watches); }
   // Likewise for the `test_` methods of `$node`.
   void set_test_controls(Watches controls) { test_controls_ = std::move(controls); }
+  struct Queues {
+    std::function<Errc(const wire::Message&, std::uint64_t)> take;  // an ask to `$enqueue`
+    std::function<void()> host;                                     // another node needs them
+  };
+  void set_queues(Queues queues) { queues_ = std::move(queues); }
+  // Routes a checked message of the type `$enqueue` like one of any other type.
+  Errc submit_to_queue(wire::Message& message, std::uint64_t slot, Time deadline);
   // Sees the answers to all fences but the router's own.
   using Barrier = std::function<void(const wire::FenceOk&)>;
   void set_barrier(Barrier barrier) { barrier_ = std::move(barrier); }
@@ -109,6 +116,7 @@ class Router final : public LocalSender {
   AskTrails trails_;
   ForeignRoutes foreign_;
   Watches watches_, test_controls_;
+  Queues queues_;
   Barrier barrier_;
   std::vector<std::pair<std::uint32_t, ShardId>> fenced_;  // shards with an open fence
   Time next_fence_check_ = kNever;
