@@ -19,6 +19,9 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
   /** A value that was given to a read, which its caller may have ended at the same moment. */
   private record Offer(byte[] cursor, Object value) {}
 
+  /** An answer with neither a cursor nor a value. */
+  static final byte[] ASK_AGAIN = Wire.array(null, null);
+
   private final Link link;
   private final Message watched;
   private final Type valueType;
@@ -103,7 +106,7 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
     }
     started.thenAccept(reply -> answered(result, Field.parse(reply))).whenComplete((none, e) -> {
       if (e != null && !result.isDone()) {
-        end(explain(Threads.unwrap(e)));
+        end(Threads.unwrap(e));
       }
     });
   }
@@ -117,7 +120,7 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
       }
       if (changed) {
         offer = new Offer(answer.at(0).bytes(), value);
-      } else {
+      } else if (!answer.at(0).isNil()) {
         cursor = answer.at(0).bytes();
       }
     }
@@ -149,12 +152,5 @@ public final class Watch<R> implements AutoCloseable, Iterable<R> {
     if (waiting != null) {
       waiting.completeExceptionally(error);
     }
-  }
-
-  private static Throwable explain(Throwable error) {
-    boolean old = error instanceof ShardbusException e && e.code() == ErrorCode.NO_SUCH_TYPE
-        && e.text().contains(Wire.WATCH_TYPE);
-    return !old ? error : new ShardbusException(
-        ErrorCode.VERSION_MISMATCH, "the node has no watches; upgrade it to 0.3.0");
   }
 }
