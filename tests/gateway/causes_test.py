@@ -31,7 +31,8 @@ def test_a_worker_cannot_imitate_a_cause(nodes):
 
     genuine = nodes[0].get("counter/a/add").json["detail"]
     with RawPeer(nodes[0].address) as worker:
-        worker.greet("worker", types=[["mimic", 1]], credit=[256, 4 << 20])
+        worker.greet("worker", types=[["mimic", 1]], credit=[256, 4 << 20],
+                     process={"max_pause_ms": 60_000})
         for node in nodes:
             assert problem(node, INVALID_ARGUMENT, genuine) == (400, None, None)
             assert problem(node, NO_SUCH_TYPE, "no worker hosts it") == (404, None, None)
@@ -40,10 +41,15 @@ def test_a_worker_cannot_imitate_a_cause(nodes):
 
 
 def test_an_outage_differs_from_a_name_that_sounds_like_one():
+    def settled(path):
+        """On a busy machine, the short timeout may pass before the node says why."""
+        found = wait_until(lambda: (got := node.post(path).json)["code"] == "no_such_type" and got)
+        return found["status"], found.get("cause")
+
     with Served(timeout="300ms") as node:
         with node.worker():
             wait_until(lambda: node.get("wallet/a/balance").status == 200)
-        assert node.post("no%20worker%20hosts%20it/a/run").status == 404
-        wait_until(lambda: node.get("wallet/a/balance").json.get("cause") == "no_worker")
-        done = ctl("--json", "--timeout", "2s", "ask", "wallet", "a", "balance", node=node.address)
-        assert '"cause":"no_worker"' in done.stderr
+        assert settled("no%20worker%20hosts%20it/a/run") == (404, None)
+        assert settled("wallet/a/balance") == (503, "no_worker")
+        ask = ("--json", "--timeout", "1s", "ask", "wallet", "a", "balance")
+        wait_until(lambda: '"cause":"no_worker"' in ctl(*ask, node=node.address).stderr)

@@ -16,7 +16,7 @@ def receiver(site, *features):
     site.join()
     with RawPeer(site.alive[-1].address) as worker:
         welcome = worker.greet("worker", types=[["mailer", 1]], credit=[256, 4 << 20],
-                               features=features)
+                               features=features, process={"max_pause_ms": 60_000})
         site.wait(types=["mailer"])
         for method in ("first", "second"):
             site.call("sender", "send", to="m", method=method, kind="mailer")
@@ -46,7 +46,7 @@ def test_a_refusal_that_waits_for_credit_becomes_a_dead_letter(deploy):
         for number in range(welcome["credit"][0]):
             worker.send(ask(number, flags=GREETED))
         let_time_pass(site)
-        for _ in range(2):
+        for _ in range(3):  # the third shows that the first check has proved nothing
             worker.receive(PING)
         worker.send(pack(ERROR, 0, port, INVALID_ARGUMENT, "no such address"))
         assert next_turn(worker)[0] == "second"
