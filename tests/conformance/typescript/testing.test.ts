@@ -125,3 +125,25 @@ await test("a change that would not be recovered fails, with its method and fiel
     assert.equal(await ann.ask("peek", 0), 20);
   }
 });
+
+await test("the pipelined enqueues of a client and of a handler are handled in order", async () => {
+  const numbers = Array.from({ length: 50 }, (_, number) => number);
+  const list = defineEntity("list", {
+    persistence: "state",
+    state: () => ({ items: [] as number[] }),
+    handlers: {
+      add: ({ state }, item: number) => state.items.push(item),
+      async copy(self, to: string) {
+        const other = self.entity("list", to);
+        await Promise.all(self.state.items.map((item) => other.enqueue("add", item)));
+      },
+    },
+    queries: { get: ({ state }) => state.items },
+  });
+  await using cluster = await Cluster.start([list]);
+  const first = cluster.entity(list, "first");
+  await Promise.all(
+    [...numbers.map((number) => first.enqueue("add", number)), first.enqueue("copy", "second")]);
+  await cluster.settle();
+  assert.deepEqual(await cluster.entity(list, "second").ask("get"), numbers);
+});
