@@ -64,6 +64,8 @@ class CallHistory : public std::enable_shared_from_this<CallHistory> {
   // Whether the sender and this history are on different timelines of one database. One of them
   // then remembers commits that may be lost, so the message must neither run nor count as a repeat.
   [[nodiscard]] virtual bool diverges(const wire::Headers& /*headers*/) const { return false; }
+  // An outbox message is answered as a repeat.
+  virtual void on_repeat(const wire::Headers& /*headers*/) {}
   // Why a new operation must not run.
   virtual std::optional<OwnedReply> objection(const wire::Headers& /*headers*/) { return {}; }
   virtual void open(const CallPtr& call) = 0;

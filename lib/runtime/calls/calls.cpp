@@ -51,6 +51,7 @@ CallPtr Calls::begin(const Request& request) {
       return nullptr;
     }
     if (auto first = earlier_call(request, headers)) {
+      if (request.from_outbox) history->on_repeat(headers);
       repeat(request, *headers.operation, std::move(*first));
       return nullptr;
     }

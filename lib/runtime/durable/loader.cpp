@@ -76,13 +76,14 @@ std::shared_ptr<Record> Loader::answered(std::uint32_t database, const Request& 
 bool Loader::knows_operations(Record& record, const Letter& letter) {
   using State = OperationIndex::State;
   constexpr int kAhead = 1024;
-  OperationIndex& index = parts_.table.history(record).index();
+  StoredHistory& history = parts_.table.history(record);
+  OperationIndex& index = history.index();
   const auto state_of = [&](std::string_view id) {
     return id.empty() ? State::absent : index.find(id).state;
   };
-  const auto ids_of = [](const Letter& one) {
+  const auto ids_of = [&history](const Letter& one) {
     const wire::Headers headers = wire::parse_headers(one.message().headers);
-    return std::array{headers.operation.value_or(""), headers.after,
+    return std::array{headers.operation.value_or(""), history.predecessor(headers),
                       headers.redeliver.value_or("")};
   };
   const auto own = ids_of(letter);

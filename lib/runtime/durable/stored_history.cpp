@@ -19,10 +19,30 @@ bool StoredHistory::diverges(const wire::Headers& headers) const {
   return number != 0 && database == own.database && number != own.number;
 }
 
+// A caller may have used a stored tell's id for an ask before. Its record then says nothing about
+// the earlier messages of the round, so its successor has to check those itself.
+void StoredHistory::on_repeat(const wire::Headers& headers) {
+  constexpr std::size_t kSkippedMax = 256;  // a round of the outbox
+  if (headers.operation->starts_with('$')) return;
+  std::string before(predecessor(headers));
+  std::erase_if(skipped_, [&](const auto& one) { return one.first == *headers.operation; });
+  if (before.empty()) return;
+  if (skipped_.size() == kSkippedMax) skipped_.erase(skipped_.begin());
+  skipped_.emplace_back(*headers.operation, std::move(before));
+}
+
+std::string_view StoredHistory::predecessor(const wire::Headers& headers) const {
+  for (const auto& [skipped, before] : skipped_) {
+    if (skipped == headers.after) return before;
+  }
+  return headers.after;
+}
+
 std::optional<OwnedReply> StoredHistory::objection(const wire::Headers& headers) {
   if (headers.reminder && !is_current_tick(headers))
     return OwnedReply{Errc::expired, "the reminder was cancelled"};
-  if (!headers.after.empty() && index_.find(headers.after).state == OperationIndex::State::absent)
+  if (!headers.after.empty() &&
+      index_.find(predecessor(headers)).state == OperationIndex::State::absent)
     return OwnedReply{Errc::overloaded, "an earlier message has not been applied"};
   return std::nullopt;
 }

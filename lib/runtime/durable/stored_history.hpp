@@ -18,12 +18,15 @@ class StoredHistory final : public CallHistory {
   [[nodiscard]] OperationIndex& index() { return index_; }
   // Adds the call's id and reply to the next commit.
   void write(Call& call);
+  // The operation that must have been applied before this one; empty if there is none.
+  [[nodiscard]] std::string_view predecessor(const wire::Headers& headers) const;
   [[nodiscard]] bool is_current_tick(const wire::Headers& headers) const;
 
   std::optional<Earlier> find(std::uint64_t shard, std::string_view entity,
                               std::string_view operation) override;
   [[nodiscard]] bool diverges(const wire::Headers& headers) const override;
   std::optional<OwnedReply> objection(const wire::Headers& headers) override;
+  void on_repeat(const wire::Headers& headers) override;
   void open(const CallPtr& call) override {
     index_.set(call->operation, {OperationIndex::State::open, call});
   }
@@ -35,6 +38,8 @@ class StoredHistory final : public CallHistory {
   DurableTable& table_;
   Record& record_;
   OperationIndex index_;
+  // Stored tells that were answered as repeats, each with the message before it.
+  std::vector<std::pair<std::string, std::string>> skipped_;
 };
 
 }  // namespace shardbus::runtime
