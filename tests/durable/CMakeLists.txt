@@ -7,7 +7,8 @@ shardbus_python_test(durable autopilot SCRIPT autopilot_test.py tags_test.py COS
 shardbus_python_test(durable linearizability SCRIPT linearizability_test.py FULL)
 shardbus_python_test(durable failover SCRIPT failover_test.py)
 shardbus_python_test(durable failover_bank SCRIPT failover_bank_test.py FULL COST 90)
-shardbus_python_test(durable enqueue SCRIPT enqueue_test.py enqueue_faults_test.py COST 30)
+shardbus_python_test(durable enqueue SCRIPT enqueue_test.py enqueue_faults_test.py
+                     enqueue_stops_test.py COST 30)
 shardbus_python_test(durable leases SCRIPT leases_test.py round_trips_test.py)
 shardbus_python_test(durable stalls SCRIPT stalls_test.py FULL COST 90)
 shardbus_python_test(durable faults REST *_test.py COST 80)

@@ -140,7 +140,9 @@ int run_node(const std::vector<std::string>& given) {
   node.wait_ready(60s).check();
   std::cout << node.listen_address() << std::endl;
   obey(node.messenger(), [](std::chrono::milliseconds) { return Status(); });
-  return node.leave(60s) ? EXIT_SUCCESS : 6;
+  const Status left = node.leave(60s);
+  if (!left) std::cerr << left.message() << std::endl;
+  return left ? EXIT_SUCCESS : 6;
 }
 
 int run_client(const std::vector<std::string>& given) {

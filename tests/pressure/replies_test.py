@@ -98,4 +98,5 @@ def test_a_leaving_node_reports_replies_that_nobody_read():
         fill_socket(cluster, deaf, 6, SIZE)
         cluster.owner.daemon.terminate()
         assert cluster.owner.daemon.wait(120) == 6  # at its deadline
+        cluster.owner.daemon.wait_for_log("did not read its replies")
         assert "membership.left_unheard" in cluster.owner.daemon.log()

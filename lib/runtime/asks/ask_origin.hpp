@@ -25,6 +25,7 @@ struct AskOrigin {
   std::string opaque;         // its correlation, raw
   bool admin = false;         // about the node itself: no traffic of entities
   bool background = false;    // a watch, an outbox message or a delay: a stop need not wait for it
+  bool from_entity = false;   // of a callback
   ReplyCallback callback;
   Call* call = nullptr;  // that the callback owns, if a handler of this node replies here
 
@@ -40,7 +41,7 @@ struct AskOrigin {
     callback = std::move(done);
     session = 0;
     call = nullptr;
-    background = false;
+    background = from_entity = false;
   }
 };
 

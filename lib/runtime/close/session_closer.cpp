@@ -20,20 +20,23 @@ bool has_routed_all(const FrontSession& session) {
 
 }  // namespace
 
-std::set<std::uint32_t> SessionCloser::buffered_tags() const {
+std::set<std::uint32_t> SessionCloser::buffered_tags(bool only_tells) const {
   constexpr std::uint32_t kFromWorker = wire::kFlagGreeted | wire::kFlagFromEntity;
   std::set<std::uint32_t> tags;
-  for (const wire::Message& message : held_.messages())
+  for (const wire::Message& message : held_.messages()) {
+    if (only_tells && message.kind != wire::Kind::tell) continue;
     tags.insert(message.flags == kFromWorker ? kWorkersTag : wire::client_tag(message.flags));
+  }
   return tags;
 }
 
-void SessionCloser::drain(DrainScope scope) {
+void SessionCloser::drain(DrainScope scope, const Standing& standing) {
   if (!sessions_.widen(scope) && !put_off_) return;
   put_off_ = false;
   // All calls of a drained client would wait for its buffered one, so it is served while it can be.
-  const bool early = sessions_.scope() == DrainScope::mobile_clients;
-  const std::set<std::uint32_t> buffered = early ? buffered_tags() : std::set<std::uint32_t>();
+  // An ask is refused within seconds, and does not prolong the stop.
+  std::set<std::uint32_t> buffered;
+  if (standing.gets_owners()) buffered = buffered_tags(standing.handed_over);
   for (const auto& [number, session] : sessions_.all()) {
     if (!session->close || session->closing.begun() || session->drained_in > sessions_.scope())
       continue;

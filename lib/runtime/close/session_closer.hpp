@@ -1,6 +1,7 @@
 // The node's side of the acknowledged close with clients and workers (CLOSE.md).
 #pragma once
 
+#include "base/model/standing.hpp"
 #include "runtime/close/delivery_barrier.hpp"
 #include "runtime/watch/watch_hub.hpp"
 
@@ -18,7 +19,7 @@ class SessionCloser {
         barrier_(context, parts, router) {}
 
   // Sends DRAIN to those sessions, and has new ones of their kind rejected. The scope only grows.
-  void drain(DrainScope scope);
+  void drain(DrainScope scope, const Standing& standing);
   // Whether every drained session has sent its FIN, and the calls before that have been routed.
   [[nodiscard]] bool calls_ended() const;
   void tick();
@@ -27,7 +28,7 @@ class SessionCloser {
   }
 
  private:
-  [[nodiscard]] std::set<std::uint32_t> buffered_tags() const;
+  [[nodiscard]] std::set<std::uint32_t> buffered_tags(bool only_tells = false) const;
   void request_barrier();
 
   DataContext& context_;

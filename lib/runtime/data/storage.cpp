@@ -52,6 +52,10 @@ void Storage::close() {
   if (remember_) remember_->close();
 }
 
+bool Storage::settle_outbox() {
+  return !durable_ || durable_->settle_outbox();
+}
+
 bool Storage::closed() const {
   return (!durable_ || durable_->closed()) && (!remember_ || remember_->closed());
 }

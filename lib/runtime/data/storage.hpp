@@ -34,6 +34,8 @@ class Storage {
   // The node has left: what it has accepted is written, and its leases are released.
   void close();
   [[nodiscard]] bool closed() const;
+  // See Outbox::settle.
+  bool settle_outbox();
   void abandon(std::string_view why);
 
   // Whether remembered entities are waiting to be started.

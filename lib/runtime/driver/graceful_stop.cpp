@@ -24,7 +24,11 @@ bool is_awaited(DataParts& parts, const Asks::Ask& ask) {
     return !call->from_outbox &&
            (is_remote(call->caller) || std::ranges::any_of(call->repeats, is_remote));
   }
-  if (origin.session == 0) return !origin.background;
+  if (origin.session == 0) {
+    const bool both_gone = origin.from_entity && ask.target == parts.context.self() &&
+                           parts.standing.handed_over && parts.standing.others_stay;
+    return !origin.background && !both_gone;
+  }
   const FrontSession* const session = parts.sessions.find(origin.session);
   return session != nullptr && !parts.context.wire->front_is_gone(session->connection);
 }
@@ -84,17 +88,33 @@ void GracefulStop::hand_over(DataPlane& plane) {
   if (parts.standing.alone) progress_.senders = std::max(progress_.senders, Senders::handlers);
   // The last clients go only when the work is done, because a handler may be using one of them.
   if (parts.standing.others_stay) {
-    parts.session_closer.drain(DrainScope::mobile_clients);
+    parts.session_closer.drain(DrainScope::mobile_clients, parts.standing);
   } else if (!plane.inspect().owes(asks_until_)) {
-    parts.session_closer.drain(DrainScope::clients);
+    parts.session_closer.drain(DrainScope::clients, parts.standing);
   }
   const bool arriving = parts.sessions.scope() >= DrainScope::clients && !calls_ended_;
   if (arriving) {
     asks_until_ = parts.context.now;
     calls_ended_ = parts.session_closer.calls_ended();
   }
-  const bool working = arriving || plane.inspect().owes(asks_until_);
+  bool working = arriving || plane.inspect().owes(asks_until_);
+  if (!working && calls_ended_ && parts.storage && !outbox_settled_) {
+    outbox_settled_ = parts.storage->settle_outbox() && uncommitted_changes(parts) == 0;
+    working = !outbox_settled_;
+  }
   progress_.stage = working ? StopStage::working : StopStage::closing;
+}
+
+// Callbacks may ask again without end, so their asks count only until the handlers have ended.
+void GracefulStop::limit_own_asks(DataPlane& plane, bool working) {
+  Asks& asks = plane.parts().asks.slots();
+  const std::vector<std::uint64_t> own = asks.find_all(
+      [](const Asks::Ask& ask) { return ask.origin.session == 0 && !ask.origin.background; });
+  if (working) own_asks_.reset();
+  // One step later, the calls that other threads had already made are here too.
+  if (!std::exchange(was_idle_, !working) || working) return;
+  if (!own_asks_) own_asks_.emplace(own.begin(), own.end());
+  for (const std::uint64_t slot : own) asks.at(slot).origin.background = !own_asks_->contains(slot);
 }
 
 std::string_view GracefulStop::finish_work(DataPlane& plane) {
@@ -102,13 +122,14 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   const bool working = plane.inspect().owes(asks_until_) || plane.inspect().drains() ||
                        uncommitted_changes(parts) > 0;
   const bool settled = parts.older_sessions.settle(working);
-  if (working) return "its handlers and commits";
-  const bool gets_owners = parts.standing.others_stay && !parts.standing.left;
-  if (!gets_owners) unroutable_tells_ += parts.held.refuse_unroutable();
+  limit_own_asks(plane, working);
+  if (!own_asks_) return "its handlers and commits";
+  if (!parts.standing.gets_owners()) unroutable_tells_ += parts.held.refuse_unroutable();
   const bool asked =
       parts.asks.slots().any([&parts](const Asks::Ask& ask) { return is_awaited(parts, ask); });
   // The workers of a last node may still answer through ports that they have kept.
-  if (parts.standing.others_stay || !asked) parts.session_closer.drain(DrainScope::all);
+  if (parts.standing.others_stay || !asked)
+    parts.session_closer.drain(DrainScope::all, parts.standing);
   if (asked) return "the replies to open asks";
   if (buffers_messages(parts)) return "an owner for its buffered messages";
   if (!settled || !parts.sessions.closing().empty()) return "its clients and workers";
@@ -121,12 +142,12 @@ std::string_view GracefulStop::close(DataPlane& plane) {
   progress_.stage = std::min(progress_.stage, StopStage::closing);
   if (!parts.left) {
     plane.front().say_goodbye();
-    parts.session_closer.drain(DrainScope::clients);
     // A watch would read again, and so take back each lease that the node releases.
     parts.watched.close();
     parts.watchers.close();
     plane.cluster().give_up_states();
   }
+  parts.session_closer.drain(DrainScope::clients, parts.standing);
   if (parts.standing.left) give_up_broken_links(parts);
   if (const std::string_view work = finish_work(plane); !work.empty()) return work;
   // If all other members have gone, nobody is left to announce the removal.
@@ -171,7 +192,7 @@ Status GracefulStop::outcome(DataPlane& plane) const {
   }
   const std::size_t unanswered =
       parts.asks.slots().find_all([&](const auto& ask) { return is_awaited(parts, ask); }).size();
-  if (unanswered > 0) {
+  if (unanswered > 0 && !waits_for_.empty()) {
     add(std::to_string(unanswered) +
         " of the accepted asks went unanswered: allow as much time as the longest ask");
   }

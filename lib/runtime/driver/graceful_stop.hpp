@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "base/model/cluster.hpp"
@@ -41,6 +43,7 @@ class GracefulStop {
 
  private:
   void hand_over(DataPlane& plane);
+  void limit_own_asks(DataPlane& plane, bool working);
   std::string_view finish_work(DataPlane& plane);
   std::string_view close(DataPlane& plane);
   void give_up(DataPlane& plane) const;
@@ -49,7 +52,9 @@ class GracefulStop {
   std::string_view waits_for_ = "the handoff of its shards";
   Time deadline_ = kNever;
   Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
-  bool calls_ended_ = false;
+  bool calls_ended_ = false, outbox_settled_ = false;
+  bool was_idle_ = false;
+  std::optional<std::set<std::uint64_t>> own_asks_;  // the slots that the stop waits for
   // Losses from before the stop are not its outcome.
   std::uint64_t earlier_fault_ = 0, earlier_lost_tells_ = 0;
   std::uint64_t unroutable_tells_ = 0;

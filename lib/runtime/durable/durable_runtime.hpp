@@ -30,6 +30,7 @@ class DurableRuntime final : public DurablePort {
   [[nodiscard]] Time next_due() const {
     return std::min(reminders_.next_due(), outbox_.next_due());
   }
+  bool settle_outbox() { return outbox_.settle(); }
   [[nodiscard]] const Outbox& outbox() const { return outbox_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] const DurableTable& table() const { return table_; }

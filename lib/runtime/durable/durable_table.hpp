@@ -40,6 +40,7 @@ struct OutboxLane {
   std::uint32_t failures = 0;  // consecutive, of the first message
   std::uint32_t timeouts = 0;  // among them
   bool queued = false;
+  bool timed_out = false;  // its first message may still be running
   // The rest is for stored tells; see QueueGate.
   bool unreadable = false;
   std::size_t payload_bytes = 0;

@@ -138,6 +138,26 @@ void Outbox::send() {
     offer(backing_off_.extract(backing_off_.begin()).mapped().lock());
 }
 
+bool Outbox::settle() {
+  settling_ = true;
+  std::erase_if(backing_off_, [](const auto& one) {
+    const Lane lane = one.second.lock();
+    return lane == nullptr || !lane->timed_out;
+  });
+  if (is_busy()) return false;
+  if (std::exchange(settled_, true)) return true;
+  for (DurableShard& shard : table_.shards()) {
+    if (!shard.has_queues() || !shard.serves()) continue;
+    for (const auto& [id, record] : shard.records) {
+      if (record->mail == nullptr) continue;
+      for (const auto& [to, lane] : record->mail->lanes) {
+        if (!lane->unreadable) gate_.take_back_releases(*lane);
+      }
+    }
+  }
+  return true;
+}
+
 void Outbox::offer(const Lane& lane) {
   if (lane == nullptr || lane->messages.empty()) return;
   ReceiverWindows::Receiver* const receiver = windows_.admit(lane);
@@ -166,6 +186,7 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
   constexpr std::uint32_t kDoublingsMax = 6;
   lane->queued = false;
   if (!lane->sender.shard.serves() || lane->messages.empty()) return;
+  if (settling_ && !lane->timed_out) return;
   if (wait_for(lane->messages.begin()->second) > Duration::zero()) return queue(lane);
   // The last tenth leaves time for a delivery to arrive while its first attempt is still on record.
   const milliseconds retention = context_.config.store.operation_retention;
@@ -222,6 +243,7 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   if (!reply.ok() && error_info(reply.error).may_have_happened)
     lane->last_in_doubt = std::max(lane->last_in_doubt, sequence);
   const Errc code = reply.error;
+  if (sequence == lane->messages.begin()->first) lane->timed_out = code == Errc::timeout;
   if (reply.ok() || code == Errc::no_reply || code == Errc::reply_evicted) {
     remove(lane, sequence);
   } else if (!is_passing(code)) {

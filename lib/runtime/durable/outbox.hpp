@@ -40,6 +40,9 @@ class Outbox {
   void withdraw_tick(Record& sender, std::string_view name);
 
   void send();
+  // For a stop with no node to take over: starts no further message. True once none is on its way,
+  // and the stored tells that were not sent are marked so in the next commit.
+  bool settle();
   [[nodiscard]] Time next_deadline() const;
   // For a testing node: whether any message is on its way, and when the next redelivery is due.
   [[nodiscard]] bool is_busy() const { return !windows_.empty() || !backing_off_.empty(); }
@@ -83,6 +86,7 @@ class Outbox {
       {std::min(context_.config.buffered_messages, context_.config.pending_asks) / 8,
        context_.config.buffered_bytes / 4}};
   std::uint64_t operations_ = 0;
+  bool settling_ = false, settled_ = false;
 };
 
 }  // namespace shardbus::runtime

@@ -38,11 +38,12 @@ class QueueGate {
   bool open(const Lane& lane, std::int64_t oldest_ms);
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
   std::vector<Lane> take_woken();
+  // Nothing of the lane may be in flight.
+  void take_back_releases(OutboxLane& lane);
 
  private:
   [[nodiscard]] bool has_host(std::string_view type) const;
   [[nodiscard]] std::int64_t now_ms() const { return link_.store_time(context_.app_now()); }
-  void take_back_releases(OutboxLane& lane);
   void rewrite(OutboxLane& lane, store::OutboxMessage& message, std::int64_t released_ms);
 
   DataContext& context_;

@@ -46,7 +46,10 @@ Errc Router::submit_tell(wire::Message& message, std::uint64_t client) {
 std::uint64_t Router::submit_ask(wire::Message& message, Time deadline, ReplyCallback&& done) {
   const std::uint64_t slot =
       asks_.open_for(std::move(done), deadline, message.type.starts_with('$'));
-  if (slot != 0) route_ask(message, slot, deadline, 0);
+  if (slot == 0) return slot;
+  if ((message.flags & wire::kFlagFromEntity) != 0)
+    asks_.slots().at(slot).origin.from_entity = true;
+  route_ask(message, slot, deadline, 0);
   return slot;
 }
 

@@ -102,6 +102,16 @@ TEST_F(GracefulStopTest, StaysAMemberWhileItsOwnAskIsOpen) {
   EXPECT_EQ(outcome(), "");
 }
 
+TEST_F(GracefulStopTest, ACallbackThatKeepsAskingDoesNotHoldItUp) {
+  std::function<void()> poll = [&] {
+    a_.plane->ask({"echo", "id", "silence", ""}, 1s, [&](const ReplyView&) { poll(); });
+  };
+  pass(a_, poll);
+  EXPECT_FALSE(run(900ms));
+  EXPECT_TRUE(run(300ms));
+  EXPECT_EQ(outcome(), "");
+}
+
 TEST_F(GracefulStopTest, ConfirmsAClientsCallsOnlyOnceTheirOwnerHasThem) {
   hello(true);
   network_ = false;
@@ -122,11 +132,13 @@ TEST_F(GracefulStopTest, ConfirmsAClientsCallsOnlyOnceTheirOwnerHasThem) {
   EXPECT_TRUE(run(50ms));
 }
 
-TEST_F(GracefulStopTest, DrainsAClientEarlyOnlyIfNoCallOfItsOwnWaitsForAnOwner) {
+TEST_F(GracefulStopTest, DrainsAClientOnlyIfNoCallOfItsOwnWaitsForAnOwner) {
   standing_.handed_over = false;
   hello(true);
   call(Kind::tell, "say", "late");
-  run(1s);
+  run(500ms);
+  standing_.handed_over = true;
+  run(500ms);
   EXPECT_EQ(got(Kind::drain), 0U);
   pass(a_, [&] { a_.owner("late", key_of(2), 2); });
   run(10ms);
