@@ -55,6 +55,7 @@ def arguments() -> argparse.ArgumentParser:
         command.add_argument("method")
         command.add_argument("payload", nargs="?", default="null",
                              help="JSON as for shardbusctl; - reads it from stdin (default null)")
+        command.add_argument("--operation", metavar="ID", help="makes a repeat of the call safe")
         command.add_argument("--timeout", type=duration, default=5.0, metavar="DURATION",
                              help="such as 2, 1.5s or 1m30s (default 5s)")
     commands.choices["ask"].add_argument("--iso-times", action="store_true",
@@ -96,7 +97,7 @@ def send(bus: Client, options: argparse.Namespace, payload: bytes) -> None:
     type_name = entity.type
     if options.command == "enqueue":
         type_name, payload = wire.ENQUEUE_TYPE, wire.pack((type_name, payload))
-    call = make_call(type_name, entity.id, options.method, payload, None, pack=bytes)
+    call = make_call(type_name, entity.id, options.method, payload, options.operation, pack=bytes)
     timeout = checks.seconds(options.timeout)
     if options.command == "tell":
         bus.submit(call)
