@@ -19,76 +19,12 @@ constexpr std::size_t kSmallHeadBytesMax = 16;  // envelope head, kind and flags
 constexpr std::size_t kSmallContentMax = 256;   // goes along with its head
 
 constexpr bool is_known(std::uint64_t kind) {
-  if (kind > std::numeric_limits<std::uint8_t>::max()) return false;  // the cast would cut it
-  switch (static_cast<Kind>(kind)) {
-    case Kind::tell:
-    case Kind::ask:
-    case Kind::reply:
-    case Kind::error:
-    case Kind::hello:
-    case Kind::welcome:
-    case Kind::reject:
-    case Kind::no_session:
-    case Kind::goodbye:
-    case Kind::drain:
-    case Kind::fin:
-    case Kind::fin_ack:
-    case Kind::done:
-    case Kind::ping:
-    case Kind::pong:
-    case Kind::credit:
-    case Kind::link:
-    case Kind::who:
-    case Kind::here:
-    case Kind::pressure:
-    case Kind::moved:
-    case Kind::table:
-    case Kind::fence:
-    case Kind::fence_ok:
-    case Kind::path_lost:
-    case Kind::stream_start:
-    case Kind::stream_state:
-    case Kind::stream_message:
-    case Kind::stream_fence:
-    case Kind::stream_end:
-    case Kind::stream_ack:
-    case Kind::begin:
-    case Kind::prepare:
-    case Kind::freeze:
-    case Kind::rehome:
-    case Kind::answer:
-    case Kind::report_request:
-    case Kind::report:
-    case Kind::join:
-    case Kind::join_refused:
-    case Kind::table_pull:
-    case Kind::table_part:
-    case Kind::down:
-    case Kind::digest:
-    case Kind::table_delta:
-    case Kind::partition:
-    case Kind::partitioned:
-    case Kind::restore:
-    case Kind::release:
-    case Kind::released:
-    case Kind::offer:
-    case Kind::stream_records:
-    case Kind::invoke:
-    case Kind::activate:
-    case Kind::deactivate:
-    case Kind::cancel:
-    case Kind::completed:
-    case Kind::effect:
-    case Kind::part:
-    case Kind::part_ack:
-    case Kind::withdraw:
-    case Kind::abort:
-    case Kind::clock:
-    case Kind::state_part:
-    case Kind::state_ack:
-      return true;
-  }
-  return false;
+  const auto within = [kind](Kind first, Kind last) {
+    return kind >= static_cast<std::uint64_t>(first) && kind <= static_cast<std::uint64_t>(last);
+  };
+  return within(Kind::tell, Kind::error) || within(Kind::restore, Kind::clock) ||
+         within(Kind::hello, Kind::done) || within(Kind::moved, Kind::path_lost) ||
+         within(Kind::stream_start, Kind::state_ack) || within(Kind::begin, Kind::partitioned);
 }
 
 std::string_view read_headers(Cursor& in) {

@@ -118,6 +118,8 @@ def test_every_kind_with_a_body_of_another_shape_does_no_harm(peer, kind):
               ["echo", 70000, [1, None, 1], 1, 1, 1, 1], ["echo", 0, [2**53 - 1, 1, 1], 256, 1])
     for number, body in enumerate(bodies, 1):
         peer.send(pack(LINK, 0, None, session, number) + pack(kind, 0, None, *body))
+    if kind == 26:  # DONE has no body to misread, and is acknowledged with GOODBYE
+        peer.receive(14)
     assert ping(peer, session, len(bodies) + 1) in (PONG, NO_SESSION)
 
 

@@ -243,7 +243,6 @@ class Scenario {
                     plan_);
   }
 
-  // Limits that a few messages reach.
   // Small credit only slows a sender. A short timeout may cut work, but must break no invariant.
   void draw_limits(WorldConfig& config) {
     Random random(options_.seed ^ kLimitsSalt);
@@ -262,6 +261,7 @@ class Scenario {
     shorten(config.data.held_wait, 500, 5);
   }
 
+  // Limits that a few messages reach.
   void narrow(runtime::DataConfig& data) {
     data.buffered_messages = static_cast<std::uint32_t>(random_.between(10, 60));
     data.peer_credit = static_cast<std::uint32_t>(random_.between(8, 64));
@@ -329,6 +329,10 @@ class Scenario {
       if (late && !world_.anybody_in_cluster()) {
         world_.crash(0);
         world_.start(0, true);
+      }
+      // A leaving node waits for its asks, which a standing overload can queue for a minute.
+      for (int i = 0; i < world_.machines() && world_.now() - begin > kLivenessPhase / 3; ++i) {
+        if (world_.node(i).leaving) world_.quiet();
       }
       // Pauses and restarts that were under way.
       for (int i = 0; i < world_.machines(); ++i) world_.resume(i);

@@ -28,7 +28,7 @@ struct WorldConfig {
   bool resets_only = false;     // nothing but planned moves and connection resets
   bool false_refusals = false;  // a firewall may make both sides of a split go on
   bool durable = false;         // the data planes have a store
-  Duration leave_timeout = std::chrono::seconds(20);
+  Duration leave_timeout = std::chrono::seconds(65);  // above the timeout of any ask
   WorkloadConfig workload;
   runtime::DataConfig data;  // limits and times
   Breaks breaks;
