@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -212,6 +213,35 @@ func TestClosingPassesNodesThatAreDownOrRejectOrDie(t *testing.T) {
 	b.accept(ampleCredit)
 	a.say(kindFinAck)
 	check(t, client.Flush(patience(t)))
+}
+
+func TestClosingFindsTheKeyOfTheNextNode(t *testing.T) {
+	folder := t.TempDir()
+	newKey := func(file string) string {
+		public, secret, err := zmq.NewCurveKeypair()
+		check(t, err)
+		text := fmt.Sprintf("curve\n    public-key = %q\n", public)
+		if mentions(file, "secret") {
+			text += fmt.Sprintf("    secret-key = %q\n", secret)
+		}
+		check(t, os.WriteFile(folder+file, []byte(text), 0o600))
+		return secret
+	}
+	newKey("/own.key_secret")
+	a, b := listenWithKey(t, newKey("/a.key")), listenWithKey(t, newKey("/b.key"))
+	accepted := later(func() error { a.accept(ampleCredit); return nil })
+	client, err := shardbus.Connect(patience(t), shardbus.Config{ServerKey: folder,
+		ClientKey: folder + "/own.key_secret", Addresses: []string{a.address, b.address}})
+	check(t, err)
+	<-accepted
+	a.drain()
+	result := askLater(t, client.Entity("t", "a"))
+	a.say(kindFinAck)
+	b.accept(ampleCredit)
+	b.reply(1)
+	same(t, <-result, nil)
+	a.finish()
+	check(t, client.Close(patience(t)))
 }
 
 func TestClosingWithdrawsAnAskFromItsOwnNode(t *testing.T) {

@@ -35,8 +35,12 @@ func patience(t *testing.T) context.Context {
 func storeFlag(t *testing.T) string { return "--store=sqlite:" + t.TempDir() + "/store.db" }
 
 func startNode(t *testing.T, flags ...string) node {
+	return startNodeAt(t, "tcp://127.0.0.1:0", flags...)
+}
+
+func startNodeAt(t *testing.T, address string, flags ...string) node {
 	process := exec.Command(filepath.Join(os.Getenv("SHARDBUS_BIN_DIR"), "shardbusd"),
-		append(flags, "--listen=tcp://127.0.0.1:0", "--log-level=warn", "--store-timeout=30s")...)
+		append(flags, "--listen="+address, "--log-level=warn", "--store-timeout=30s")...)
 	process.Env, process.Stderr = []string{}, os.Stderr // it rejects unknown SHARDBUS_ variables
 	stdout, err := process.StdoutPipe()
 	check(t, err)

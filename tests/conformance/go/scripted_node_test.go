@@ -61,11 +61,17 @@ func packed(values ...any) []byte {
 	return out.Bytes()
 }
 
-func listen(t *testing.T) *scriptedNode {
+func listen(t *testing.T) *scriptedNode { return listenWithKey(t, "") }
+
+func listenWithKey(t *testing.T, secret string) *scriptedNode {
 	socket, err := zmq.NewSocket(zmq.ROUTER)
 	check(t, err)
 	t.Cleanup(func() { _, _ = socket.SetLinger(0), socket.Close() })
 	check(t, socket.SetRcvtimeo(time.Minute))
+	if secret != "" {
+		check(t, socket.SetCurveServer(1))
+		check(t, socket.SetCurveSecretkey(secret))
+	}
 	check(t, socket.Bind("tcp://127.0.0.1:*"))
 	address, err := socket.GetLastEndpoint()
 	check(t, err)
