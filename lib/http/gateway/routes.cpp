@@ -74,9 +74,9 @@ Outgoing addressed(const Exchange& exchange, std::string_view payload, std::stri
   return {path[1], path[2], path[3], payload, headers};
 }
 
-template <auto convert>
+template <auto Convert>
 Response as_json(std::string_view payload) {
-  Result<std::string> json = convert(payload);
+  Result<std::string> json = Convert(payload);
   return json ? Response{200, std::move(*json), "application/json"} : problem(502, json.error());
 }
 
