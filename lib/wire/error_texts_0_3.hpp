@@ -16,6 +16,13 @@ inline std::string redelivery_text(milliseconds delay, std::string_view failure)
   return std::string(kRedeliverIn) + std::to_string(delay.count()) + " ms: " + std::string(failure);
 }
 
+// PgBouncer gives all its errors one SQLSTATE, and never translates them. Those releases reported
+// these two as a refused login, on which service managers rely.
+inline bool pooler_refused_login(std::string_view state, std::string_view text) {
+  return state == "08P01" && (text.find("authentication failed") != std::string_view::npos ||
+                              text.find("pg_hba.conf") != std::string_view::npos);
+}
+
 struct Meaning {
   std::string_view cause{};
   std::optional<milliseconds> delay{};

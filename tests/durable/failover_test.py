@@ -7,7 +7,7 @@ import shardbus
 from bank import Bank
 from bank_worker import OPENING_BALANCE
 from cluster import PATIENT
-from daemons import PATIENCE, ctl
+from daemons import PATIENCE, Daemon, ctl
 from http_cluster import HTTP
 from load import is_transient
 from nodes import LEASE, LONG_LEASE, SHORT_TIMEOUT
@@ -313,3 +313,9 @@ def test_a_new_url_of_an_added_database_keeps_its_history(start, database, tmp_p
         several.add()
         assert node.add("c") == 6
         check_alarms(node, 1)
+
+
+@pytest.mark.parametrize("database", ["pgbouncer"], indirect=True)
+def test_a_login_that_the_pooler_refuses_is_no_outage(database):
+    with Daemon("--store", database.url_with().replace("@", "wrong@")) as daemon:
+        assert daemon.wait() == 8, daemon.log()

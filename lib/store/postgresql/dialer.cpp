@@ -10,6 +10,7 @@
 // NOLINTNEXTLINE(readability-identifier-naming): OpenSSL's name
 extern "C" [[gnu::weak, gnu::visibility("default")]] int OPENSSL_init_crypto(std::uint64_t options,
                                                                              const void* settings);
+#include "wire/error_texts_0_3.hpp"
 
 namespace shardbus::store::postgresql {
 namespace {
@@ -84,7 +85,7 @@ Dialled connect_blocking(const DriverOptions& options, const Dialer::Overrides& 
 [[noreturn]] void report_refusal(const DriverOptions& options, const Dialled& failed) {
   const std::string text = "cannot connect to " + options.location + ": " + failed.reason;
   if (PQconnectionNeedsPassword(failed.handle.get()) != 0 || failed.state.starts_with("28") ||
-      failed.state == "42501")
+      failed.state == "42501" || wire::v0_3::pooler_refused_login(failed.state, failed.reason))
     fail(Errc::not_authorised, text + "; check the user, the password and their rights");
   fail(Errc::store_unavailable, text);
 }
