@@ -316,7 +316,8 @@ class Session(Channel):
             pause, what_next = self._rejections.add(self.address, self.rejection.retry == "no",
                                                     refusal.retry_after_ms / 1000 or REJECTED_PAUSE,
                                                     refusal.code == NotAuthorised.code)
-        log = LOG.info if self.rejection.name == "not_ready" else LOG.warning  # a mere restart
+        restarts = self._rejections.moving and self.rejection.name == "not_ready"
+        log = LOG.info if restarts else LOG.warning
         log("rejected by %s: %s; %s", self.address or "the node", self.rejection, what_next)
         self._close(now + pause)
 
