@@ -1,9 +1,11 @@
 """Quick calls to one entity travel together, whatever the options of its type."""
 
+import asyncio
+
 import pytest
 import shardbus
 from invoke_tap import InvokeTap
-from jobs import Count, Probe, hosting
+from jobs import THREADS, Count, Job, Probe, hosting
 from sinks import PATIENCE
 from waiting import wait_until
 
@@ -43,3 +45,24 @@ def test_stored_tells_do_not_take_a_round_trip_each(base, options):
         wait_until(lambda: CALLS - 1 in tap.sent(), "the last tell is sent")
         assert node.client.entity("tally", "0").ask("count", timeout=PATIENCE) == CALLS
         assert len(tap.frames) <= CALLS / 4
+
+
+def test_quick_activations_do_not_make_a_slow_method_look_quick():
+    @shardbus.host("job", shards=4, persistence="state")
+    class Awaiting(Job):
+        state: Count
+
+        @shardbus.on_activate
+        async def open(self) -> None:
+            await asyncio.sleep(0.01)
+
+    with (hosting([Probe]) as (node, workload), InvokeTap(node.address, "run") as tap,
+          shardbus.Worker(tap.address, [Awaiting], threads=THREADS)):
+        node.cluster.wait(types=["job"])
+        workload.gate.clear()
+        node.ask("probe", "sender", "send", {"to": "job", "count": 100, "entities": 100})
+        wait_until(lambda: len(workload.started) == THREADS, "every thread has a job")
+        node.ask("probe", "sender", "position")
+        sent = tap.sent()
+        workload.hurry()
+        assert len(sent) == THREADS

@@ -116,7 +116,9 @@ void Dispatcher::claim(Work& work, Turn& turn, Letter& cause, Host& host) {
 
 void Dispatcher::leave_slot(Turn& turn, Duration held) {
   Turn::Claim& own = turn.claim;
-  own.method->held.add(context_.now, held, own.host->slots.horizon());
+  // An activation says nothing about the method that caused it.
+  if (turn.kind == Turn::Kind::invoke)
+    own.method->held.add(context_.now, held, own.host->slots.horizon());
   own.method->slot_seconds += std::chrono::duration<double>(held).count();
   if (own.found_idle) own.host->slots.on_round_trip(context_.now - turn.since - held);
 }
