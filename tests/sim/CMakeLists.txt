@@ -75,6 +75,9 @@ shardbus_seeds(leaver_meets_rival --splits --seed 514235780028 --seeds 1)
 # In this one a minority under a higher term still hears a member of the majority that removed it.
 shardbus_seeds(minority_hears_majority --seed 7712516133 --seeds 1)
 
+# In this one a node joins the side that has just lost, and outlives it.
+shardbus_seeds(heir_of_losers --downing lease-majority --seed 1056828623 --seeds 1)
+
 # In this one a member has missed the admission of the only other survivor.
 shardbus_seeds(survivor_unknown --durable --splits --seed 5184 --seeds 1)
 
@@ -94,6 +97,7 @@ function(shardbus_new_seeds name)
                         COMMAND shardbus-sim --seed random --seeds 3000 ${ARGN})
 endfunction()
 shardbus_new_seeds(new_seeds)
+shardbus_new_seeds(new_seeds_lease_majority --downing lease-majority)
 shardbus_new_seeds(new_seeds_overload --overload)
 shardbus_new_seeds(new_seeds_durable_overload --overload --versions)
 shardbus_new_seeds(new_seeds_durable --durable)

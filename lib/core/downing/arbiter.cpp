@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/model/text.hpp"
+#include "core/downing/split_healer.hpp"
 
 namespace shardbus::downing {
 namespace {
@@ -49,6 +50,13 @@ Arbiter::Actions Arbiter::step(Time now, const MemberSet& set, const Side& side,
     called_at_ = now;
   }
   return actions;
+}
+
+void Arbiter::on_meeting(const ClusterSide& ours, const ClusterSide& theirs) {
+  if (intersect(ours.members, theirs.members) || !outranks(ours, theirs)) return;
+  for (const NodeKey key : theirs.members) {
+    if (departed_.size() < kLosersMax / 2) insert(departed_, key);
+  }
 }
 
 void Arbiter::note_departures(const MemberSet& set) {

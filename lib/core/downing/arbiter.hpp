@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/model/cluster_side.hpp"
 #include "base/model/keys.hpp"
 #include "base/time.hpp"
 
@@ -65,6 +66,9 @@ class Arbiter {
   // `answer`: to the last call, once.
   Actions step(Time now, const MemberSet& set, const Side& side,
                const std::optional<Answer>& answer);
+  // Another side of this cluster has answered. Nodes that joined the losers late can outlive them
+  // without being listed, so the stronger side lists the other.
+  void on_meeting(const ClusterSide& ours, const ClusterSide& theirs);
   [[nodiscard]] Time next_deadline() const { return deadline_; }
 
  private:

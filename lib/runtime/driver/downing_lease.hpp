@@ -26,6 +26,9 @@ class DowningLease {
     Status failure;  // of a store call, unless it has just been reported
   };
   Outcome step(Time now, const MemberSet& set, const downing::Side& side);
+  void on_meeting(const ClusterSide& ours, const ClusterSide& theirs) {
+    arbiter_.on_meeting(ours, theirs);
+  }
   [[nodiscard]] Time next_deadline() const { return deadline_; }
 
  private:

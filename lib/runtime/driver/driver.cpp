@@ -76,13 +76,16 @@ void Driver::on_seed(Time now, const wire::Here& here) {
 void Driver::on_former_member(Time now, const wire::Here& here) {
   if (!in_cluster() || here.cluster != config_.cluster) return;
   if (here.cluster_id != control_->cluster_id()) return;
-  // The store decides there, and a second judge could down the other side too.
-  if (config_.downing.policy == DowningPolicy::lease_majority) return;
   // Members that are only unreachable get `stable_after` to recover, and their gossip decides.
   const auto is_member = [this](NodeKey key) { return connected_.contains(key); };
   if (std::ranges::any_of(here.side.members, is_member)) return;
   control_->on_tick(now);
   const ClusterSide ours = control_->possible_side();
+  if (config_.downing.policy == DowningPolicy::lease_majority) {
+    // Only the store decides, because a second judge could down the other side too.
+    if (downing_lease_ != nullptr) downing_lease_->on_meeting(ours, here.side);
+    return;
+  }
   const auto verdict = healer_.on_answer(now, ours, here.side);
   if (verdict == downing::SplitHealer::Verdict::undecided) return;
   const std::string sides = "the side of '" + here.node.name + "' has " + side_text(here.side) +
