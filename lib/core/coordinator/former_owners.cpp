@@ -13,6 +13,7 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
   const bool all_heard = std::all_of(members_.peers().begin(), members_.peers().end(),
                                      [](const Peer& peer) { return peer.dead || peer.heard; });
   if (!all_heard) return;
+  expect_workers(now, type);
   for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
     Shard& shard = type.shards[i];
     if (snapshot.fixed[i] || shard.entry.owner == kNoNode) continue;
@@ -21,8 +22,9 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     // All its types stay, because a handler may call any of them.
     if (joining || (owner != nullptr && !owner->dead && owner->working)) continue;
     const bool hosts = owner != nullptr && find_hosted(owner->hosts, name) != nullptr;
-    const Time end = type.unhosted_since +
-                     (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));
+    Time end = type.unhosted_since +
+               (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));
+    if (owner != nullptr && !owner->dead && !owner->leaving) end = std::max(end, type.worker_due);
     if (now < end) {
       tenure_.wake_at(end);
       continue;
@@ -31,6 +33,20 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     wait_for_former(now, shard, shard.entry.owner);
     book_.set_entry(ShardName{name, ShardId{i}}, shard,
                     TableEntry{kNoNode, tenure_.next_generation()}, Cause::unhosted);
+  }
+}
+
+// A leaving node sends its workers to the others when it has no more turns for them.
+void FormerOwners::expect_workers(Time now, Type& type) const {
+  const auto leaves = [](const Peer& peer) { return peer.leaving && !peer.dead; };
+  const auto hands_off = [&](const Peer& peer) {
+    return leaves(peer) && peer.state != MemberState::exiting;
+  };
+  if (std::ranges::any_of(members_.peers(), hands_off)) {
+    type.worker_due = kNever;
+  } else if (type.worker_due == kNever ||
+             (type.unhosted_since == now && std::ranges::any_of(members_.peers(), leaves))) {
+    type.worker_due = now + tenure_.config.handoff_timeout;
   }
 }
 

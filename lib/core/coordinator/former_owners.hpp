@@ -25,6 +25,7 @@ class FormerOwners {
   [[nodiscard]] bool awaits(NodeKey node) const { return contains(former_, node); }
 
  private:
+  void expect_workers(Time now, Type& type) const;
   [[nodiscard]] Duration patience_with(NodeKey owner) const;
 
   Tenure& tenure_;

@@ -58,6 +58,7 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
   PlacementSnapshot view = planning_.snapshot(now, name, type, totals, budget, type.steering);
   if (view.nodes.empty()) return formers_.drop_unhosted(now, name, type, view);
   type.unhosted_since = kNever;
+  type.worker_due = {};
   if (view.nodes.size() == 1 &&
       std::find(view.owners.begin(), view.owners.end(), kNoNode) == view.owners.end()) {
     const NodeKey only = view.nodes.front().key;

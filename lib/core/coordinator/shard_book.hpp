@@ -61,6 +61,7 @@ struct Type {
   ShardNeeds needs;
   bool awaits_map = false;
   Time unhosted_since = kNever;
+  Time worker_due{};  // until then, a leaving node's worker may come; kNever: it is still busy
   bool strict = false;
   Steering steering = Steering::none;
 };

@@ -90,6 +90,16 @@ void RemoteBackend::drain(EntityShard& shard) {
   if (worker != nullptr && !worker->lifecycle) by_shard_.release(*worker, shard);
 }
 
+std::uint64_t RemoteBackend::worker_of(const EntityShard& shard) {
+  const Worker* const worker = workers_.assigned(shard);
+  return worker == nullptr ? 0 : worker->session;
+}
+
+bool RemoteBackend::awaits_its_worker(const EntityShard& shard) {
+  return workers_.node_leaves() && shard.mode == EntityShard::Mode::rehosting &&
+         workers_.lingers(shard) && !catalog_.hosted_elsewhere(shard.kind.info->name);
+}
+
 bool RemoteBackend::host_leaves(const EntityShard& shard) {
   const Worker* const worker = workers_.assigned(shard);
   return worker != nullptr && worker->leaving && worker->has_deadline;

@@ -47,6 +47,8 @@ class RemoteBackend final : public Backend {
   void interrupt(EntityShard& shard, std::string_view why) override;
   void drain(EntityShard& shard) override;
   bool keeps(const EntityShard& shard) override { return workers_.lingers(shard); }
+  std::uint64_t worker_of(const EntityShard& shard) override;
+  bool awaits_its_worker(const EntityShard& shard) override;
   bool host_leaves(const EntityShard& shard) override;
   bool keeps_objects(const EntityShard& shard) override;
   bool prepare_host(EntityShard& shard, bool large) override;

@@ -20,6 +20,7 @@ class ClusterCommands {
   }
   void set_joining(bool joining) { parts_.context.joining = joining; }
   void set_standing(Standing standing) { parts_.standing = standing; }
+  void set_peer_leaves(bool leaves) { parts_.entities.watchdog.set_peer_leaves(leaves); }
   void set_fingerprints(FingerprintBy by) { parts_.context.fingerprints = by; }
   void set_queue_support(QueueSupport support) { parts_.queues.set_support(support); }
   // Until when handlers of strict types may start.

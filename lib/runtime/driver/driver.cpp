@@ -122,6 +122,7 @@ void Driver::step(Time now) {
   sync_cluster();
   sync_joining();
   sync_members();
+  sync_leavers();
   sync_fingerprints();
   sync_queue_support();
   sync_side(now);
@@ -304,6 +305,15 @@ void Driver::sync_lease() {
 }
 
 // A node is not in the set that proposes its removal, but it has handed over by then.
+void Driver::sync_leavers() {
+  const bool leaves = std::ranges::any_of(control_->members().members, [this](const Member& one) {
+    return (one.state == MemberState::leaving || one.state == MemberState::exiting) &&
+           one.node.key != config_.self.key;
+  });
+  if (std::exchange(synced_.peer_leaves, leaves) == leaves) return;
+  port_.run([leaves](DataPlane& plane) { plane.cluster().set_peer_leaves(leaves); });
+}
+
 void Driver::sync_standing(bool left) {
   Standing standing = started() ? control_->standing() : Standing{.leaving = true};
   standing.left = left || synced_.standing.left;

@@ -86,6 +86,7 @@ class Driver {
     std::vector<std::string> only_here;
     bool joining = false;
     bool leave_begun = false;
+    bool peer_leaves = false;
     Standing standing;
   };
 
@@ -96,6 +97,7 @@ class Driver {
   void connect(const NodeInfo& node);
   void disconnect(const control::DisconnectNode& output);
   void sync_cluster();
+  void sync_leavers();
   void sync_joining();
   void sync_members();
   void sync_fingerprints();

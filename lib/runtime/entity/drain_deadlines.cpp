@@ -1,5 +1,6 @@
 #include "runtime/entity/drain_deadlines.hpp"
 #include "runtime/entity/move_faults.hpp"
+#include "runtime/entity/slow_drain.hpp"
 
 #include <algorithm>
 
@@ -103,9 +104,19 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   if (progress.put_off.empty() && now - progress.examined >= kLongHandlerCheck) {
     progress.examined = now;
     progress.put_off = why_put_off(shard);
+    // Quick calls during the drain do not count, because a stuck hook can make them for ever.
+    const Turn* const turn = oldest_handler(shard);
+    if (turn != nullptr && (now - turn->since >= long_handler() || precedes_drain(*turn)))
+      progress.handler_seen = now;
   }
   if (now < due(shard)) return false;
   const Duration timeout = context_.config.handoff_timeout;
+  // The time for hooks and saving begins when the last handler has ended.
+  if (progress.handler_seen > progress.advanced && oldest_handler(shard) == nullptr) {
+    progress.advanced = progress.handler_seen;
+    progress.overdue = false;
+    return false;
+  }
   const bool saving = only_saves_or_loads(shard);
   if (saving && now < shard.progress.advanced + timeout) return false;
   // Its state may be queued behind another, or its handler may await a shard that is being sent.

@@ -146,8 +146,8 @@ struct DrainProgress {
   // For entities that were called during the drain: the deactivation hooks that led to that.
   std::map<std::string, wire::CallChain, std::less<>> woken_by{};
   Time examined{};        // for long handlers
-  Time served{};          // see serve_meanwhile
-  bool waiting = false;   // what it returned
+  Time handler_seen{};    // when that last found one
+  bool waiting = false;   // for a handler that a graceful stop lets finish
   bool overdue = false;   // one has outlasted handoff_timeout
   std::string put_off{};  // why the move has to wait; empty: it need not
 };

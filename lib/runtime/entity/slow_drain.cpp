@@ -1,8 +1,21 @@
 #include "runtime/entity/slow_drain.hpp"
 
-#include <set>
-
 namespace shardbus::runtime {
+namespace {
+
+const Turn* long_turn_of(const Work* work, Time long_ago) {
+  if (work == nullptr || work->turns.empty()) return nullptr;
+  const Turn& turn = *work->turns.front();
+  return turn.kind == Turn::Kind::invoke && turn.since <= long_ago ? &turn : nullptr;
+}
+
+}  // namespace
+
+bool precedes_drain(const Turn& turn) {
+  if (turn.kind != Turn::Kind::invoke) return false;
+  const Letter::Progress& own = turn.letters.front()->progress;
+  return !own.admitted || own.owed;
+}
 
 void admit_owed(EntityTable& table, EntityShard& shard) {
   constexpr std::size_t kPerEntity = 256;  // so that the host can still end before its deadline
@@ -26,44 +39,41 @@ void admit_owed(EntityTable& table, EntityShard& shard) {
   }
 }
 
-bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago) {
+void LongHandlers::add(const EntityShard& shard, Time long_ago) {
+  if (shard.turns == 0) return;
+  for (const Cell::Owner& cell : shard.cells) {
+    const Turn* const turn = long_turn_of(cell->work, long_ago);
+    if (turn == nullptr) continue;
+    methods.emplace(turn->method());
+    hold_up |= precedes_drain(*turn);
+  }
+}
+
+void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers& handlers,
+                     Time long_ago) {
   constexpr std::size_t kPerEntity = 64;  // so that the drain ends soon after the long handler
   const auto admit = [&table](Work& work, Letter& letter) {
     letter.progress.admitted = true;
     EntityTable::note(work, letter);
     table.schedule(work);
   };
-  std::set<std::string_view> long_methods;
-  std::vector<Work*> idle;
-  bool held_up = false;
   for (const Cell::Owner& cell : shard.cells) {
     Work* const work = cell->work;
-    if (work == nullptr) continue;
-    if (work->turns.empty()) {
-      if (!work->mailbox.empty()) idle.push_back(work);
-      continue;
+    const Turn* const turn = long_turn_of(work, long_ago);
+    if (turn != nullptr && precedes_drain(*turn)) {
+      for (Letter& letter : work->mailbox) {  // the handler may be waiting for one of these
+        if (letter.traits.access == MethodAccess::reentrant &&
+            letter.message().method != turn->method())
+          admit(*work, letter);
+      }
     }
-    const Turn& turn = *work->turns.front();
-    if (turn.kind != Turn::Kind::invoke || turn.since > long_ago) continue;
-    long_methods.insert(turn.method());
-    const Letter::Progress& own = turn.letters.front()->progress;
-    if (own.admitted && !own.owed) continue;
-    held_up = true;
-    for (Letter& letter : work->mailbox) {  // the handler may be waiting for one of these
-      if (letter.traits.access == MethodAccess::reentrant &&
-          letter.message().method != turn.method())
-        admit(*work, letter);
-    }
-  }
-  if (!held_up) return false;
-  for (Work* const work : idle) {
+    if (work == nullptr || !work->turns.empty()) continue;
     std::size_t left = kPerEntity;
     for (Letter& letter : work->mailbox) {
-      if (left-- == 0 || long_methods.contains(letter.message().method)) break;
+      if (left-- == 0 || handlers.methods.contains(letter.message().method)) break;
       admit(*work, letter);
     }
   }
-  return true;
 }
 
 }  // namespace shardbus::runtime

@@ -1,14 +1,29 @@
 // Keeps a shard's other entities serving while a graceful stop waits for a long handler.
 #pragma once
 
+#include <set>
+#include <string>
+
 #include "runtime/entity/entity_table.hpp"
 
 namespace shardbus::runtime {
 
-// If a handler from before the drain has run since `long_ago`, lets the queued messages of idle
-// entities run too, and returns true. Calls of the long methods wait for the next host, with all
-// that follow them. Each entity is saved again as soon as it is idle.
-bool serve_meanwhile(EntityTable& table, EntityShard& shard, Time long_ago);
+// Whether it handles a message that its host had to run when the drain began.
+bool precedes_drain(const Turn& turn);
+
+// The long handlers of some draining shards.
+struct LongHandlers {
+  // Adds those that have run since `long_ago`.
+  void add(const EntityShard& shard, Time long_ago);
+
+  std::set<std::string, std::less<>> methods;
+  bool hold_up = false;  // one is from before the drain
+};
+
+// Lets the queued messages of idle entities run. Calls of the long methods wait for the next host,
+// with all that follow them. Each entity is saved again as soon as it is idle.
+void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers& handlers,
+                     Time long_ago);
 
 // For a shard whose last host is leaving: lets the messages run that have been waiting for it, and
 // would otherwise be lost. The background work of a durable type waits for the next host instead.

@@ -213,6 +213,10 @@ class Backend {
   virtual void drain(EntityShard& /*shard*/) {}
   // Whether a shard that has drained to change its host should stay a little longer.
   virtual bool keeps(const EntityShard& /*shard*/) { return false; }
+  // Identifies the worker that runs the shard; 0: none does.
+  virtual std::uint64_t worker_of(const EntityShard& /*shard*/) { return 0; }
+  // Whether no host can take the shard before that worker has finished all its handlers.
+  virtual bool awaits_its_worker(const EntityShard& /*shard*/) { return false; }
   // Whether its host is stopping, and will end the handlers at its own deadline.
   virtual bool host_leaves(const EntityShard& /*shard*/) { return false; }
   // Whether the shard's host can keep dormant objects, and will go on hosting it.

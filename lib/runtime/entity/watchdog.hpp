@@ -31,6 +31,8 @@ class Watchdog {
   void sweep();
   // From now on, messages without a host wait to move with their shard.
   void begin_leave() { leaving_ = true; }
+  // While another member leaves, its workers may be about to attach here.
+  void set_peer_leaves(bool leaves) { peer_leaves_until_ = leaves ? kNever : context_.now; }
 
  private:
   void skip_late_asks(Work& work);
@@ -49,6 +51,7 @@ class Watchdog {
   Dispatcher& dispatcher_;
   LoadShedder& shedder_;
   bool leaving_ = false;
+  Time peer_leaves_until_{};
   bool emptied_ = false;
 };
 

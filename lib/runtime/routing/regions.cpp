@@ -141,16 +141,25 @@ void Regions::serve_slow_drains() {
   constexpr Duration kInterval = milliseconds(20);
   const Time now = context_.now;
   const DrainDeadlines& deadlines = entities_.deadlines;
+  if (now - slow_drains_served_ < kInterval || !entities_.moves.any_draining()) return;
+  slow_drains_served_ = now;
+  const Time long_ago = now - deadlines.long_handler();
+  std::map<std::uint64_t, LongHandlers> by_worker;
+  for (EntityShard* const shard : entities_.moves.draining())
+    by_worker[shard->backend->worker_of(*shard)].add(*shard, long_ago);
   for (EntityShard* const shard : std::vector(entities_.moves.draining())) {
     const bool owned =
         shard->mode == EntityShard::Mode::moving || shard->mode == EntityShard::Mode::rehosting;
-    if (now - shard->progress.served < kInterval) continue;
-    shard->progress.served = now;
-    shard->progress.waiting =
-        owned && deadlines.is_patient_stop(*shard) &&
-        serve_meanwhile(entities_.table, *shard, now - deadlines.long_handler());
-    if (shard->progress.waiting)
-      release_to_drain(shards_.types()[shard->kind.info->index], shard->id);
+    shard->progress.waiting = false;
+    if (!owned || !deadlines.is_patient_stop(*shard)) continue;
+    const bool tied = shard->backend->awaits_its_worker(*shard);
+    LongHandlers own;
+    if (!tied) own.add(*shard, long_ago);
+    const LongHandlers& handlers = tied ? by_worker[shard->backend->worker_of(*shard)] : own;
+    shard->progress.waiting = tied || handlers.hold_up;
+    if (!handlers.hold_up) continue;
+    serve_meanwhile(entities_.table, *shard, handlers, long_ago);
+    release_to_drain(shards_.types()[shard->kind.info->index], shard->id);
   }
 }
 

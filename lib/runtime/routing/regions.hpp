@@ -113,6 +113,7 @@ class Regions {
   std::deque<Decision> outbox_;
   bool carrying_ = false;
   NodeKey coordinator_;  // whoever commanded last
+  Time slow_drains_served_{};
 };
 
 }  // namespace shardbus::runtime
