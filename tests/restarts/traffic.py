@@ -15,6 +15,7 @@ from proxy import background
 from runners import Runner
 from shardbus.hashing import shard_of
 from tallies import SHARDS, TYPES
+from waiting import wait_until
 
 TIMEOUT = 60
 QUICK_MS = 10
@@ -106,6 +107,7 @@ class Traffic:
                 self._start(self._tell, caller, type_name)
             if isinstance(caller, PackageCaller):
                 self._start(self._watch, caller, type_name)
+                self._start(self._enqueue, caller, type_name)
 
     def _start(self, stream: Callable, caller, type_name: str, *more: object) -> None:
         what = f"{stream.__name__.lstrip('_')} of {type_name} by {caller.name}"
@@ -146,6 +148,14 @@ class Traffic:
         for entity, count in sent.items():
             tally = caller.ask(type_name, entity, "get", None)
             self._figures.tells.append((f"{type_name}/{entity}", count, tally))
+
+    def _enqueue(self, caller: PackageCaller, type_name: str) -> None:
+        name, count = id_in(QUICK_SHARDS[1], f"{caller.name}-queued"), 0
+        entity = caller.client.entity(type_name, name)
+        for _ in self._paced([None]):
+            entity.enqueue("note", count := count + 1)
+        wait_until(lambda: entity.ask("get")["highest"] == count, "the queue is empty", TIMEOUT)
+        self._figures.tells.append((f"{type_name}/{name}", count, entity.ask("get")))
 
     def _watch(self, caller: PackageCaller, type_name: str) -> None:
         """Each change has to show before the next is made."""
