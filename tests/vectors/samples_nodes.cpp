@@ -130,6 +130,9 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
   samples.add("table_part: orders", control(TablePart{ordered}));
   samples.add("down", control(DownRequest{b}));
   samples.add("digest", control(sample_digest()));
+  Digest stopping = sample_digest();
+  stopping.stop = StopStage::working;
+  samples.add("digest: stop", control(stopping));
   Digest alone;
   alone.cluster = "shop";
   alone.from = node_a();

@@ -5,6 +5,10 @@ namespace shardbus::core {
 namespace {
 
 constexpr std::int64_t kAheadCallsMax = 1024;
+// Otherwise a method's samples expire while the others take their round trips one by one.
+constexpr int kHorizonsPerHalfLife = 12;
+// Far away, to leave a slot idle for a round trip costs more than to misjudge a few calls.
+constexpr Duration kCautionMax = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -14,7 +18,7 @@ std::int64_t TimeEstimate::recent(Time now) const {
 }
 
 void TimeEstimate::add(Time now, Duration sample, Duration horizon) {
-  half_life_ = std::max(kLeastHalfLife, 2 * horizon);
+  half_life_ = std::max(kLeastHalfLife, kHorizonsPerHalfLife * horizon);
   mean_ = mean_ == Duration::zero() ? sample : mean_ + (sample - mean_) / 8;
   recent_ = recent(now) + 1;
   if (now - counted_ >= half_life_) counted_ = now;
@@ -22,7 +26,8 @@ void TimeEstimate::add(Time now, Duration sample, Duration horizon) {
 
 Duration TimeEstimate::cost(Time now, Duration horizon) const {
   const std::int64_t calls = std::min(recent(now), kAheadCallsMax);
-  return std::max(mean_, calls == 0 ? 2 * horizon : horizon / calls);
+  const Duration caution = std::min(horizon, kCautionMax);
+  return std::max(mean_, calls == 0 ? 2 * caution : caution / calls);
 }
 
 void Slots::add(Claim& claim) {
