@@ -21,7 +21,10 @@
 namespace shardbus::runtime {
 
 struct DurableShard;
+struct OutboxLane;
 struct Record;
+
+using DelayedLanes = std::multimap<Time, std::weak_ptr<OutboxLane>>;
 
 // Whether the outbox tries again. The named errors end with a restart or an operator's repair.
 inline bool is_passing(Errc code) {
@@ -44,8 +47,9 @@ struct OutboxLane {
   // The rest is for stored tells; see QueueGate.
   bool unreadable = false;
   std::size_t payload_bytes = 0;
-  std::uint64_t last_sendable = 0;  // its release is committed
-  std::uint64_t last_in_doubt = 0;  // no later one can have been applied
+  std::uint64_t last_sendable = 0;                  // its release is committed
+  std::uint64_t last_in_doubt = 0;                  // no later one can have been applied
+  std::optional<DelayedLanes::iterator> delayed{};  // see QueuePacer
 };
 
 // The messages that an entity has yet to send, now or later.

@@ -64,10 +64,15 @@ void Outbox::restore(Record& sender, std::vector<store::OutboxMessage> messages)
 
 void Outbox::on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages) {
   for (const store::OutboxMessage& message : messages) {
+    const bool is_new = message.sequence > sender.mail->committed_sequence;
     sender.mail->committed_sequence = std::max(sender.mail->committed_sequence, message.sequence);
     const auto lane = sender.mail->lanes.find({message.type, message.id});
     if (lane == sender.mail->lanes.end()) continue;
-    if (sender.shard.has_queues()) QueueGate::on_committed(*lane->second, message);
+    if (sender.shard.has_queues()) {
+      QueueGate::on_committed(*lane->second, message);
+      if (is_new && context_.config.test == nullptr) pacer_.on_stored(context_.now);
+      pacer_.on_grown(lane->second);
+    }
     queue(lane->second);
   }
 }
@@ -92,8 +97,13 @@ void Outbox::queue(const Lane& lane) {
     return;
   }
   if (lane->failures > 0) wait += milliseconds(10 << std::min(lane->failures, kDoublingsMax));
-  if (wait == Duration::zero()) return ready_.push_back(lane);
-  backing_off_.emplace(context_.now + wait, lane);
+  if (wait > Duration::zero()) return (void)backing_off_.emplace(context_.now + wait, lane);
+  const store::OutboxMessage& first = lane->messages.begin()->second;
+  if (lane->sender.shard.has_queues() && catalog_.is_durable(first.type)) {
+    const milliseconds age(link_.store_time(context_.app_now()) - first.created_ms);
+    if (pacer_.delay(lane, age, context_.now)) return;
+  }
+  ready_.push_back(lane);
 }
 
 Duration Outbox::wait_for(const store::OutboxMessage& message) const {
@@ -123,6 +133,7 @@ void Outbox::send() {
   if (gate_.has_waiting()) {
     for (const Lane& lane : gate_.take_woken()) queue(lane);
   }
+  while (pacer_.next_deadline() <= context_.now) ready_.push_back(pacer_.take());
   constexpr std::size_t kPerPass = 8192;
   for (std::size_t left = kPerPass; left > 0 && windows_.has_next(); --left) {
     const auto [receiver, lane] = windows_.next();
@@ -168,7 +179,8 @@ void Outbox::offer(const Lane& lane) {
 
 Time Outbox::next_deadline() const {
   if (!ready_.empty() || windows_.has_next()) return context_.now;
-  return backing_off_.empty() ? kNever : backing_off_.begin()->first;
+  return std::min(pacer_.next_deadline(),
+                  backing_off_.empty() ? kNever : backing_off_.begin()->first);
 }
 
 bool Outbox::open_queue(const Lane& lane, std::int64_t oldest_ms) {

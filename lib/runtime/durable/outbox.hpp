@@ -7,6 +7,7 @@
 #include <map>
 
 #include "runtime/durable/queue_gate.hpp"
+#include "runtime/durable/queue_pacer.hpp"
 #include "runtime/durable/receiver_windows.hpp"
 #include "runtime/durable/store_link.hpp"
 
@@ -78,8 +79,9 @@ class Outbox {
   Ask ask_;
   EndReminder end_reminder_;
   QueueGate gate_{context_, catalog_, link_, table_};
+  QueuePacer pacer_;
   std::deque<std::weak_ptr<OutboxLane>> ready_;
-  std::multimap<Time, std::weak_ptr<OutboxLane>> backing_off_;
+  DelayedLanes backing_off_;
   // Lanes that wait for a test's clock, by due time and operation id. They do not count as queued.
   std::map<std::pair<Time, std::string>, std::weak_ptr<OutboxLane>> postponed_;
   ReceiverWindows windows_{

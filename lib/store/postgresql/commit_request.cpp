@@ -1,5 +1,7 @@
 #include "store/postgresql/commit_request.hpp"
 
+#include "wire/enqueue_codec.hpp"
+
 namespace shardbus::store::postgresql {
 
 void CommitRequest::add(std::int64_t type, std::int64_t epoch, const ShardCommit& shard) {
@@ -25,7 +27,7 @@ void CommitRequest::add_entity(std::int64_t type, const Fence& fence, const Enti
                               write.events.size() == write.revision - write.expected_revision;
     if (!only_appends || !fenced_revisions_)
       rows.add({part_, type, write.id, write.expected_revision, write.revision, epoch});
-  } else {
+  } else if (fence.type != wire::kEnqueue) {  // a queue has no revision to check
     unchanged_.add({part_, type, write.id, write.expected_revision});
   }
   if (write.view) views_.add({part_, type, write.id, *write.view});
