@@ -11,8 +11,10 @@ namespace {
 
 // Of a fixed size, so that reporting a failed allocation needs none.
 thread_local std::array<char, 2048> last_error{};
+thread_local CauseText last_cause{};
 
-shardbus_errc note_error(Errc code, const char* text) noexcept {
+shardbus_errc note_error(Errc code, const char* text, const CauseText& cause = {}) noexcept {
+  last_cause = cause;
   const ErrorInfo& info = error_info(code);
   (void)std::snprintf(last_error.data(), last_error.size(), "%s: %s", info.name.data(),
                       *text == '\0' ? info.sentence.data() : text);
@@ -26,7 +28,8 @@ const ErrorInfo& info_of(shardbus_errc code) {
 }  // namespace
 
 shardbus_errc report(const Status& status) {
-  return status.ok() ? shardbus_ok : note_error(status.code(), status.text().c_str());
+  return status.ok() ? shardbus_ok
+                     : note_error(status.code(), status.text().c_str(), cause_text(status.cause()));
 }
 
 shardbus_errc report_exception() noexcept {
@@ -68,4 +71,8 @@ int shardbus_error_may_have_happened(shardbus_errc code) {
 
 const char* shardbus_last_error() {
   return shardbus::capi::last_error.data();
+}
+
+const char* shardbus_last_error_cause() {
+  return shardbus::capi::last_cause.data();
 }

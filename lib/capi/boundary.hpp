@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <memory>
 #include <string>
@@ -20,6 +21,14 @@ namespace shardbus::capi {
 // Both set the thread's last error.
 shardbus_errc report(const Status& status);
 shardbus_errc report_exception() noexcept;
+
+// An error's cause as a C string, which needs no allocation.
+using CauseText = std::array<char, 65>;
+inline CauseText cause_text(std::string_view cause) {
+  CauseText text{};
+  cause.copy(text.data(), text.size() - 1);
+  return text;
+}
 
 // `call` returns a Status.
 template <class Call>

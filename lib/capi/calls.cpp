@@ -1,4 +1,6 @@
 // Tells and asks of the C API.
+#include <utility>
+
 #include "capi/boundary.hpp"
 #include "shardbus/entity_ref.hpp"
 
@@ -32,11 +34,16 @@ struct Sending {
   milliseconds timeout{};
 };
 
+thread_local const char* reply_cause = "";
+
 ReplyCallback reply_callback(shardbus_reply_callback done, void* user) {
   required(done, "done");
   return [done, user](const ReplyView& reply) {
+    const CauseText cause = cause_text(reply.ok() ? "" : reply.cause());
+    const char* const outer = std::exchange(reply_cause, cause.data());  // callbacks may nest
     done(user, static_cast<shardbus_errc>(reply.error),
          bytes_of(reply.ok() ? reply.payload : reply.text));
+    reply_cause = outer;
   };
 }
 
@@ -93,6 +100,10 @@ shardbus_errc shardbus_enqueue_async(shardbus_caller* caller, const shardbus_mes
                                                capi::reply_callback(done, user));
     return shardbus::Status();
   });
+}
+
+const char* shardbus_reply_cause() {
+  return capi::reply_cause;
 }
 
 shardbus_bytes shardbus_buffer_bytes(const shardbus_buffer* buffer) {

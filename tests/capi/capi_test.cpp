@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <future>
 #include <string>
 #include <thread>
 
@@ -169,6 +170,38 @@ TEST_F(CApi, StoredTellsWaitForTheirType) {
   const shardbus_entity_type type = log_type("later", shardbus_persist_none);
   ASSERT_EQ(shardbus_node_host(node, &type), shardbus_ok);
   EXPECT_TRUE(reaches("later", "xy"));
+}
+
+TEST(CApiErrors, HaveTheirCause) {
+  shardbus_node_options options{};
+  options.size = sizeof options;
+  options.listen = "127.0.0.1:0";
+  options.log = [](void*, int, const char*, const char*) {};
+  shardbus_node* node = nullptr;
+  ASSERT_EQ(shardbus_node_start(&options, &node), shardbus_ok);
+  ASSERT_EQ(shardbus_node_wait_ready(node, kPatienceMs, 1), shardbus_ok);
+  shardbus_node* const host = start(nullptr, shardbus_node_address(node));
+  shardbus_caller* const caller = shardbus_node_caller(node);
+  shardbus_message get = message("log", "a", "get");
+  EXPECT_EQ(shardbus_ask(caller, &get, nullptr), shardbus_ok);
+  EXPECT_EQ(shardbus_node_leave(host, kPatienceMs), shardbus_ok);
+  EXPECT_EQ(shardbus_node_close(host), shardbus_ok);
+  get.timeout_ms = 20;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kPatienceMs);
+  while (shardbus_ask(caller, &get, nullptr) != shardbus_errc_no_such_type &&
+         std::chrono::steady_clock::now() < deadline) {
+  }
+  EXPECT_STREQ(shardbus_last_error_cause(), "no_worker");
+  std::promise<std::string> cause;
+  const auto done = [](void* user, shardbus_errc, shardbus_bytes) {
+    static_cast<std::promise<std::string>*>(user)->set_value(shardbus_reply_cause());
+  };
+  ASSERT_EQ(shardbus_ask_async(caller, &get, done, &cause), shardbus_ok);
+  EXPECT_EQ(cause.get_future().get(), "no_worker");
+  EXPECT_STREQ(shardbus_reply_cause(), "");
+  EXPECT_EQ(shardbus_ask(caller, nullptr, nullptr), shardbus_errc_invalid_argument);
+  EXPECT_STREQ(shardbus_last_error_cause(), "");
+  EXPECT_EQ(shardbus_node_close(node), shardbus_ok);
 }
 
 TEST_F(CApi, TellsAndAsksKeepTheirOrderAndBytes) {

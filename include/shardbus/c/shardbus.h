@@ -40,6 +40,10 @@ const char* shardbus_error_name(shardbus_errc code);
 int shardbus_error_may_have_happened(shardbus_errc code);
 // "name: details" of this thread's last failed call; valid until its next one.
 const char* shardbus_last_error(void);
+// The cause of that error, such as "no_worker", or "" (lib/wire/CAUSES.md); valid for as long.
+const char* shardbus_last_error_cause(void);
+// Within a shardbus_reply_callback, the cause of its error, or ""; valid during the callback.
+const char* shardbus_reply_cause(void);
 
 // --- calling entities ---
 
