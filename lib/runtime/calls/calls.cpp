@@ -3,6 +3,7 @@
 #include "base/block_cache.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/calls/fingerprint.hpp"
+#include "wire/enqueue_codec.hpp"
 #include "wire/error_codec.hpp"
 
 namespace shardbus::runtime {
@@ -31,6 +32,12 @@ std::optional<CallHistory::Earlier> earlier_call(const Calls::Request& request,
       return earlier;
   }
   return std::nullopt;
+}
+
+// A queue knows a stored tell by an id that is derived from the caller's.
+std::string_view callers_operation(const wire::Message& message, std::string_view operation) {
+  const auto target = wire::parse_queue_target(message.headers);
+  return target ? wire::parse_headers(target->headers).operation.value_or(operation) : operation;
 }
 
 }  // namespace
@@ -90,7 +97,7 @@ void Calls::repeat(const Request& request, std::string_view operation, CallHisto
   if (!has_fingerprint(request.message,
                        first.open != nullptr ? first.open->fingerprint : first.fingerprint)) {
     const std::string text =
-        "operation \"" + std::string(operation) +
+        "operation \"" + std::string(callers_operation(request.message, operation)) +
         "\" was used with another method, payload or kind of call; give each operation its own id";
     return asks_.answer(caller, {Errc::operation_conflict, text, {}});
   }
@@ -226,7 +233,8 @@ void Calls::answer(Call& call, const ReplyView& reply) {
     if (caller.address.valid()) asks_.answer(caller.address, answer);
   };
   call.reserved.reset();
-  send(std::exchange(call.caller, {}), reply);
+  const bool unread = call.from_outbox && call.reply_stored && reply.ok();
+  send(std::exchange(call.caller, {}), unread ? ReplyView{Errc::ok, {}, {}} : reply);
   const ReplyView interrupted{Errc::unknown_outcome, "the first attempt was cancelled; retry", {}};
   for (const Caller& one : std::exchange(call.repeats, {}))
     send(one, reply.error == Errc::cancelled ? interrupted : reply);

@@ -330,8 +330,13 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
     }
     // The outbox needs an acknowledgement, and does not wait for a port that the handler kept.
     const bool unread = call->is_tell || call->from_outbox;
-    if (unread && (!call->reply || call->reply->code == Errc::ok))
+    // An ask may repeat an id that the sender chose, and then needs the reply.
+    if (call->from_outbox && !call->operation.starts_with('$')) {
+      if (!call->reply || call->reply->data.size() > wire::kPayloadBytesMax)
+        parts_.calls.set_reply(*call, {Errc::reply_evicted, kReplyNotStored});
+    } else if (unread && (!call->reply || call->reply->code == Errc::ok)) {
       parts_.calls.set_reply(*call, {});
+    }
     if (call->from_outbox && call->reply->code == Errc::ok) finish_tick(record, letter, *call);
     parts_.table.hold(record, std::move(call));
     if (letter.trace == nullptr) continue;
