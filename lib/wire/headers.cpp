@@ -6,9 +6,12 @@ namespace shardbus::wire {
 
 namespace {
 
+constexpr std::size_t kUsualEntryBytes = 48;
+
 // The caller appends the value.
 std::string with_header_key(std::string_view headers, std::string_view key) {
   std::string out;
+  if (!headers.empty()) out.reserve(headers.size() + kUsualEntryBytes);
   Writer to(out);
   Cursor in(headers);
   to.map(headers.empty() ? 1 : in.map() + 1);
@@ -140,6 +143,7 @@ std::string with_outbox(std::string_view headers, std::string_view after) {
 
 std::string with_tries(std::string_view headers, const Tries& tries) {
   std::string others;
+  others.reserve(headers.size());
   std::size_t count = 0;
   Cursor in(headers);
   for (std::uint32_t pairs = in.map(); pairs > 0 && in.ok(); --pairs) {
@@ -150,6 +154,7 @@ std::string with_tries(std::string_view headers, const Tries& tries) {
     ++count;
   }
   std::string out;
+  out.reserve(others.size() + kUsualEntryBytes);
   Writer to(out);
   to.map(count + 1);
   to.raw(others);

@@ -8,13 +8,14 @@
 namespace shardbus::runtime {
 
 // The messages of one round share their receiver's write, so larger rounds leave more capacity for
-// enqueueing. A node is busy while its commits keep bringing many new messages each. No message is
-// delayed for longer than that has lasted, or than kDelayMax, so a single burst is not delayed.
+// enqueueing. A node is busy while its commits keep bringing many new messages each. The delay
+// grows with their number, up to kDelayMax. It never exceeds the time for which the node has been
+// busy, so a single burst is not delayed.
 class QueuePacer {
  public:
   using Lane = std::shared_ptr<OutboxLane>;
 
-  static constexpr Duration kDelayMax = milliseconds(250);
+  static constexpr Duration kDelayMax = milliseconds(750);
 
   // A new message is committed. Those of one commit come with the same time.
   void on_stored(Time now);
@@ -32,7 +33,8 @@ class QueuePacer {
   DelayedLanes delayed_;
   Time busy_since_{}, busy_until_{};
   Time last_commit_{};
-  std::size_t in_last_commit_ = 0;
+  std::int32_t in_last_commit_ = 0;
+  std::int32_t per_commit_ = 0;  // a moving average
 };
 
 }  // namespace shardbus::runtime
