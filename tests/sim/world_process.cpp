@@ -7,6 +7,7 @@
 #include "sim/local_counter.hpp"
 #include "sim/node_port.hpp"
 #include "sim/world.hpp"
+#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -26,7 +27,7 @@ std::vector<HostedType> announced(const Node& node) {
   std::vector<HostedType> types = node.hosts;
   std::erase_if(types, [](const HostedType& type) { return type.attached; });
   for (const HostedType& type : node.offered) {
-    if (type.attached) types.push_back(type);
+    if (type.attached || type.name == wire::kEnqueue) types.push_back(type);
     const auto same = std::ranges::find(types, type.name, &HostedType::name);
     if (same != types.end()) same->contact = type.contact;
   }
