@@ -2,6 +2,7 @@
 
 #include "sim/durable_worker.hpp"
 #include "sim/local_account.hpp"
+#include "wire/enqueue_codec.hpp"
 #include "wire/headers.hpp"
 
 namespace shardbus::sim {
@@ -27,6 +28,7 @@ Bank::Bank(World& world, bool calls, bool versions, bool watched)
   world.replace_workload(std::move(local));
   world.database().observe([this](const store::Fence& fence, const store::EntityWrite& write) {
     if (!fence.type.starts_with('$')) branch_.books.landed(write);
+    if (fence.type == wire::kEnqueue) stored_.landed(write);
   });
   call_later();
   if (watched) watchers_.emplace(world, branch_, accounts_);
@@ -46,16 +48,18 @@ void Bank::plan_failovers(Duration until) {
     const Duration lag = milliseconds(random.below(8U << random.below(9)));
     if (at + lag >= until) return;
     world_.after(at, [this, lag] {
-      world_.after(lag, [this, data = world_.database().data().detach_standby(),
-                         books = branch_.books.detach_standby()] {
-        data();
-        books();
-        old_leases_end_ = world_.now() + world_.config().data.store.lease_time;
-        for (auto& [key, attempt] : open_) {
-          attempt.floor = 0;
-          attempt.may_read_lost = true;
-        }
-      });
+      world_.after(lag,
+                   [this, data = world_.database().data().detach_standby(),
+                    books = branch_.books.detach_standby(), stored = stored_.detach_standby()] {
+                     data();
+                     books();
+                     stored();
+                     old_leases_end_ = world_.now() + world_.config().data.store.lease_time;
+                     for (auto& [key, attempt] : open_) {
+                       attempt.floor = 0;
+                       attempt.may_read_lost = true;
+                     }
+                   });
     });
     at += lag;
   }
@@ -94,6 +98,25 @@ void Bank::call(Origin from) {
     send(from, {request});
     if (branch_.calls && random.chance(0.3)) duplicate_soon(request);
   }
+  if (enqueues_) enqueue_some(from);
+}
+
+// Several floods in a row make the nodes delay their deliveries.
+void Bank::enqueue_some(Origin from) {
+  Random& random = branch_.random;
+  floods_left_ = random.chance(0.005) ? 3 : std::max(0, floods_left_ - 1);
+  const bool floods = floods_left_ > 0;
+  const std::size_t account = floods ? 0 : any_account();
+  for (auto left = floods ? 48 : random.below(4); left > 0; --left) {
+    send(from, {branch_.books.add({.kind = BankRequest::Kind::transfer,
+                                   .account = account,
+                                   .peer = any_account(),
+                                   .amount = 1,
+                                   .credits = random.chance(0.2) ? 1U : 0U,
+                                   .waits = random.chance(floods ? 0 : 0.1),
+                                   .retried = random.chance(floods ? 0.05 : 0.4),
+                                   .enqueued = true})});
+  }
 }
 
 std::size_t Bank::any_account() {
@@ -131,10 +154,14 @@ void Bank::send(Origin from, Attempt attempt) {
   const std::string payload(pack(PostingValue{attempt.request, 0}));
   const std::string headers =
       request.has_operation() ? wire::with_operation({}, std::to_string(attempt.request)) : "";
-  const Outgoing message{branch_.type_of(request.account).name, id, method_of(request), payload,
-                         headers};
+  Outgoing message{branch_.type_of(request.account).name, id, method_of(request), payload, headers};
   branch_.books.attempted(attempt.request);
-  if (!request.retried && branch_.random.chance(0.1)) {
+  std::string wrapped;
+  if (request.enqueued) {
+    message.payload = wrapped = wire::packed(wire::EnqueueRequest{message.type, payload});
+    message.type = wire::kEnqueue;
+    stored_.sent(attempt.request, via.caller());
+  } else if (!request.retried && branch_.random.chance(0.1)) {
     const Status told = via.tell(message);
     if (!told) branch_.books.denied(attempt.request, told.message());
     return;
@@ -183,7 +210,8 @@ void Bank::cancel_soon(std::uint64_t pick, std::uint64_t key, std::uint64_t ask)
     branch_.books.cancelled(found->second.request);
     const BankRequest& request = branch_.books.request(found->second.request);
     note(request, "ask " + std::to_string(key) + " is cancelled");
-    via.cancel(ask, branch_.type_of(request.account).name, Books::id_of(request.account));
+    const std::string_view type = branch_.type_of(request.account).name;
+    via.cancel(ask, request.enqueued ? wire::kEnqueue : type, Books::id_of(request.account));
   };
   world_.after(moment(), [this, key, pick, cancel] {
     if (open_.contains(key)) world_.call_from(pick, cancel);
@@ -211,6 +239,10 @@ void Bank::ended(std::uint64_t key, const ReplyView& reply) {
     return repeat_later(attempt);
   }
   if (!reply.ok()) return failed(attempt, reply);
+  if (request.enqueued) {
+    stored_.acknowledged(attempt.request);
+    return repeat_later(attempt);
+  }
   const Result<std::size_t> posting = unpack<std::size_t>(reply.payload);
   if (!posting || request.ending != BankRequest::Ending::replies) {
     return branch_.ledger.fail("request " + std::to_string(attempt.request) + " has a wrong reply");
@@ -275,6 +307,7 @@ std::string Bank::unfinished() const {
            " is not answered: " + attempt.last_error;
   }
   if (std::string why = branch_.books.unfinished(); !why.empty()) return why;
+  if (std::string why = stored_.unfinished(); !why.empty()) return why;
   if (std::string why = watchers_ ? watchers_->behind() : ""; !why.empty()) return why;
   if (std::string why = undrained_store(); !why.empty()) return why;
   for (int i = 0; i < world_.machines(); ++i) {
@@ -285,6 +318,9 @@ std::string Bank::unfinished() const {
          {"uncommitted", "uncommitted_bytes", "outbox_messages", "outbox_bytes"}) {
       if (counters.at(name) != 0) return node.name + " still has " + name;
     }
+    const auto queued = counters.find("enqueued_bytes");
+    if (queued != counters.end() && queued->second != 0)
+      return node.name + " still has stored tells";
   }
   return {};
 }
@@ -308,6 +344,7 @@ std::string Bank::undrained_store() const {
 
 void Bank::audit() {
   if (watchers_) watchers_->close();
+  stored_.check_order();
   std::int64_t total = 0;
   for (std::size_t account = 0; account < accounts_; ++account) {
     const store::EntityKey key{branch_.type_of(account).name, Books::id_of(account)};

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/account.hpp"
+#include "sim/stored_tells.hpp"
 #include "sim/watchers.hpp"
 #include "sim/world.hpp"
 
@@ -19,6 +20,8 @@ class Bank {
 
   // It hosts the types that are attached.
   void add_worker();
+  // Callers also send transfers as stored tells.
+  void start_enqueueing() { enqueues_ = true; }
   // Every few seconds, a standby falls behind and is then promoted.
   void plan_failovers(Duration until);
   // No new requests; retries go on.
@@ -46,6 +49,7 @@ class Bank {
 
   void call_later();
   void call(Origin from);
+  void enqueue_some(Origin from);
   BankRequest draw_request(std::size_t account);
   std::size_t any_account();
   void send(Origin from, Attempt attempt);
@@ -61,6 +65,9 @@ class Bank {
   World& world_;
   std::size_t accounts_;
   Branch branch_;
+  StoredTells stored_{branch_.books, branch_.ledger};
+  bool enqueues_ = false;
+  int floods_left_ = 0;
   std::optional<Watchers> watchers_;
   std::map<std::uint64_t, Attempt> open_;
   std::vector<Attempt> retries_;

@@ -35,6 +35,7 @@ struct BankRequest {
   bool waits = false;    // the handler sleeps, and may ask `peer`
   bool retried = false;  // under an operation id, until its handler answers
   bool early = false;    // the handler ends before making its changes, instead of after
+  bool enqueued = false;
 
   // Kept by the books.
   std::size_t posting = 0;   // the committed one

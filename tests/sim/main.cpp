@@ -76,6 +76,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.rollbacks) command += " --rollbacks";
   if (options.overload) command += " --overload";
   if (options.watches) command += " --watches";
+  if (options.enqueue) command += " --enqueue";
   if (options.plain) command += " --plain";
   if (options.autopilot) command += " --autopilot";
   if (options.splits) command += " --splits";
@@ -293,6 +294,7 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--versions", run.scenario.versions, "as --workers, with two releases of them");
   app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
   app.add_flag("--watches", run.scenario.watches, "The durable workload, with watchers.");
+  app.add_flag("--enqueue", run.scenario.enqueue, "as --durable, with stored tells");
   app.add_flag("--rollbacks", run.scenario.rollbacks,
                "as --durable, with failovers of the database that lose commits");
   app.add_flag("--plain", run.scenario.plain, "no workers, and no optional features of calls");

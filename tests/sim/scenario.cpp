@@ -55,6 +55,7 @@ class Scenario {
     const bool calls = !options_.plain && Random(options_.seed ^ kCallsSalt).chance(0.7);
     if (world_.config().durable)
       bank_ = std::make_unique<Bank>(world_, calls, options_.versions, options_.watches);
+    if (options_.enqueue) bank_->start_enqueueing();
   }
 
   ScenarioResult run() {
@@ -95,7 +96,7 @@ class Scenario {
     options_.rollbacks =
         options_.rollbacks || config.breaks.history_unchecked || config.breaks.timeline_unnamed;
     config.durable = options_.durable || options_.rollbacks || options_.watches ||
-                     options_.workers || config.breaks.epoch_unchecked ||
+                     options_.enqueue || options_.workers || config.breaks.epoch_unchecked ||
                      config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
@@ -177,6 +178,7 @@ class Scenario {
     }
     runtime::DataConfig& data = config.data;
     data.traits.features = features_of({}, {});
+    if (options_.enqueue) data.traits.features.push_back(std::string(kEnqueueFeature) + " 1");
     if (random.chance(0.5)) data.remember.mode = RememberMode::strict;
     if (random.chance(0.5)) data.remember.on_failure = RememberFailure::fail_closed;
     // States and events have 3 to 9 bytes, so shards keep changing their lane.
