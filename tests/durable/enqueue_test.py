@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import sqlite3
+import threading
 
 import msgpack
 import pytest
@@ -18,6 +19,7 @@ BARE = ("--builtin-types", "false")
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 FIXTURE = SOURCE / "tests/durable/fixtures/stored-tells-v1.sbb"
 ONE = {"amount": 1}
+WITHDRAW = 22
 
 
 @pytest.fixture
@@ -39,9 +41,13 @@ def drained(queues, inboxes=None):
     return [event.value for event in (inboxes or queues).events("inbox")]
 
 
-def raw_call(peer, payload, method="put", headers=None, generation=None):
-    peer.send(pack(ASK, 0, 1, "$enqueue", b"ann", method, generation, None, 20000, 0, headers,
+def raw_send(peer, payload, method="put", headers=None, generation=None, flags=0):
+    peer.send(pack(ASK, flags, 1, "$enqueue", b"ann", method, generation, None, 20000, 0, headers,
                    msgpack.packb(payload)))
+
+
+def raw_call(peer, *words, **options):
+    raw_send(peer, *words, **options)
     return peer.receive(REPLY, ERROR)
 
 
@@ -77,7 +83,7 @@ def test_an_operation_id_belongs_to_one_entity(cluster, database, node):
     ann.enqueue("put", {"a": 1, "b": 2}, PATIENCE, operation + "1")
     assert node.ctl_json("enqueue", "inbox", "ann", "put", '{"b": 2, "a": 1}', "--operation",
                          operation + "1") == {"enqueued": True}
-    with pytest.raises(shardbus.OperationConflict):
+    with pytest.raises(shardbus.OperationConflict, match=f'"{operation}1"'):
         ann.enqueue("put", 5, PATIENCE, operation + "1")
     assert database.count("outbox") == 1
     ann.enqueue("put", 5, PATIENCE, operation + "2")
@@ -85,6 +91,98 @@ def test_an_operation_id_belongs_to_one_entity(cluster, database, node):
     assert database.count("outbox") == 3
     cluster.worker(node, [Inbox])
     wait_until(lambda: database.events("inbox"), "the other type holds up nothing")
+
+
+@pytest.mark.parametrize("persistence", ["none", "state"])
+def test_an_ask_with_the_id_of_a_stored_tell_gets_its_reply(cluster, database, persistence):
+    @shardbus.host("tally", shards=1, persistence=persistence)
+    class Tally(Inbox):
+        async def add(self, amount):
+            self.count += amount
+            return self.count
+
+    node = cluster.add("a", "--store", database.url, "--builtin-persistence", persistence)
+    cluster.worker(node, [Tally])
+    for type_name in ("counter", "tally"):
+        ann = node.client.entity(type_name, "ann")
+        for operation in ("first", "second"):
+            ann.enqueue("add", ONE, PATIENCE, operation)
+        drained(database)
+        assert ann.ask("add", ONE, PATIENCE, operation="first") == 1
+        assert ann.ask("add", ONE, PATIENCE) == 3
+
+
+def cancel(peer):
+    peer.send(pack(WITHDRAW, 0, 1, "$enqueue", b"ann"))
+    assert peer.receive(REPLY, ERROR)[3] == shardbus.Cancelled.code
+
+
+def test_a_cancelled_enqueue_is_stored_only_if_its_commit_has_begun(cluster, database):
+    node = cluster.add("a", *BARE, "--store", database.url, "--store-timeout", "60s")
+    put_all(node, [0], name="bob", type_name="other")
+
+    def queued():
+        return node.admin("entity", {"type": "$enqueue", "id": "ann"})["queued"]
+
+    with RawPeer(node.address) as peer:
+        peer.greet(features=["lifecycle", "calls", "enqueue"])
+        with database.server.transaction("LOCK shardbus.outbox", database.url):  # so no queue loads
+            raw_send(peer, ["inbox", b"\x01"], flags=GREETED)
+            wait_until(queued, "it waits for its queue")
+            cancel(peer)
+            wait_until(lambda: not queued(), "it is withdrawn")
+        put_all(node, [2])
+        with database.server.transaction("LOCK shardbus.outbox IN SHARE MODE", database.url):
+            raw_send(peer, ["inbox", b"\x03"], headers={"op": "third"}, flags=GREETED)
+            wait_until(lambda: node.counter("enqueued_messages") == 3, "it waits for its commit")
+            cancel(peer)
+    put_all(node, [4])
+    node.client.entity("inbox", "ann").enqueue("put", 3, PATIENCE, "third")
+    cluster.worker(node, [Inbox])
+    wait_until(lambda: database.count("outbox") == 1, "only the other type's is left")
+    assert [event.value for event in database.events("inbox")] == [2, 3, 4]
+
+
+def waiting(node):
+    return {row["type"]: (row["hosted"], row["entities"], row["messages"], row["oldest_id"])
+            for row in node.ctl_json("queues")["queues"]}
+
+
+def test_messages_without_a_worker_are_listed_and_given_up(cluster, database, node):
+    assert waiting(node) == {}
+    put_all(node, range(20))
+    cluster.add("b", *BARE, "--store", database.url)
+    proxy = cluster.add("proxy", *BARE, "--proxy", "true")
+    cluster.wait_settled()
+    wait_until(lambda: node.owners("$enqueue").count("b") == 32, "the queues are spread")
+    put_all(node, range(4200), type_name="inbxo")  # more than one commit takes
+    for name in range(20):
+        put_all(node, [0], name=str(name), type_name="inbxo")
+    assert waiting(proxy) == {"inbox": (False, 1, 20, "ann"), "inbxo": (False, 21, 4220, "ann")}
+    assert "inbxo" in node.ctl("queues").stdout
+    assert proxy.ctl_json("queues", "--give-up", "inbxo") == {"given_up": 4220, "left": 0}
+    assert (database.count("outbox"), database.count("dead_letters")) == (20, 4220)
+    assert node.ctl_json("dead-letters", "--type", "inbxo", "--error", "no_such_type",
+                         "--remove-all")["removed"] == 4220
+    assert node.ctl_json("queues", "--give-up", "inbox")["given_up"] == 20
+    put_all(node, ["later"])
+    cluster.worker(node, [Inbox])
+    assert drained(database) == ["later"]
+    assert node.ctl_json("dead-letters", "--redeliver-all")["redelivered"] == 20
+    assert drained(database) == ["later", *range(20)]
+    assert "has a worker" in node.ctl("queues", "--give-up", "inbox").stderr
+    assert node.ctl("queues", "--give-up", "").returncode == 2
+
+
+def test_a_message_that_may_have_run_is_given_up_as_such(database, node):
+    put_all(node, [1, 2])
+    node.kill()
+    released = msgpack.packb({"$stored": [1, 1 << 50], "op": b"first"}).hex()
+    sql(database, f"UPDATE shardbus.outbox SET headers = '\\x{released}' WHERE sequence = 1")
+    put_all(node.start(), [3])
+    node.ctl_json("queues", "--give-up", "inbox")
+    letters = node.ctl_json("dead-letters")["dead_letters"]
+    assert [one["error"] for one in letters] == ["timeout", "no_such_type", "no_such_type"]
 
 
 def test_a_worker_may_stay_away_for_longer_than_operation_ids_are_kept(cluster, database):
@@ -139,6 +237,33 @@ def test_a_full_queue_refuses_and_spares_the_others(cluster, size, count):
     assert (node.counter("enqueued_messages"), node.counter("rollbacks")) == (count + 2, 0)
     [queues] = node.admin("metrics")["types"]
     assert queues["refusals"] == {"mailbox_full": 1}
+
+
+def test_a_full_node_keeps_half_of_its_capacity_for_types_with_a_worker(cluster):
+    node = cluster.add("a", *BARE, "--store", "memory")
+    release = threading.Event()
+
+    @shardbus.host("slow", shards=1)
+    class Slow:
+        def put(self, _item):
+            release.wait()
+
+    def put(type_name, count):
+        for number in range(count):
+            put_all(node, [bytes(1_000_000)], name=str(number % 3), type_name=type_name)
+
+    cluster.worker(node, [Slow])
+    try:
+        put("inbox", 134)
+        with pytest.raises(shardbus.MailboxFull, match="node 'a' .* 128 MiB .* one for other"):
+            put("other", 1)
+        put("slow", 134)
+        with pytest.raises(shardbus.MailboxFull, match="node 'a' have 268 .* 256 MiB; try again"):
+            put("slow", 1)
+        assert node.ctl_json("queues", "--give-up", "inbox")["given_up"] == 134
+        put("slow", 1)
+    finally:
+        release.set()
 
 
 def test_only_valid_requests_reach_a_queue(database, node):

@@ -18,7 +18,8 @@ OPEN = ["where", "deduplicates"]
 MONITOR = ["status", "members", "shards", "owners", "load", "plan", "moves", "history", "stats",
            "metrics", "latency", "store_status", "store_types"]
 ADMIN = ["down", "order", "entities", "entity", "events", "traffic", "move_faults", "store_state",
-         "store_events", "store_dead_letters", "store_remove_dead_letters", "store_part", "future"]
+         "store_events", "store_dead_letters", "store_remove_dead_letters", "store_part", "future",
+         "queues", "give_up_queued"]
 
 
 @shardbus.host("relay", shards=8)

@@ -10,6 +10,7 @@
 #include "ctl/operate.hpp"
 #include "ctl/store/backup.hpp"
 #include "ctl/store/listing.hpp"
+#include "ctl/store/queues.hpp"
 #include "ctl/store/reader.hpp"
 #include "ctl/store/render.hpp"
 #include "ctl/store/repair.hpp"
@@ -103,6 +104,7 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
   add_source(state, given->source);
   state.callback([&globals, given] { show_state(globals, *given); });
 
+  add_queues(app, globals);
   add_dead_letters(app, globals);
 }
 

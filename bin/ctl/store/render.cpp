@@ -72,7 +72,8 @@ std::string render_stored_records(const Json& records) {
     for (const auto& [name, value] : record.items()) {
       if (name == "event" || name == "payload") {
         row[name] = abridged(value);
-      } else if (name == "time_ms" || name == "due_ms" || name == "verified_ms") {
+      } else if (name == "time_ms" || name == "due_ms" || name == "verified_ms" ||
+                 name == "oldest_ms") {
         row[name.substr(0, name.find('_'))] = utc_text(value.get<std::int64_t>());
       } else if (name != "headers" && name != "sequence" && name != "created_ms") {
         row[name] = value;

@@ -14,13 +14,9 @@ constexpr std::array kMonitoring{"status",  "members", "shards",        "owners"
                                  "load",    "plan",    "moves",         "history",
                                  "stats",   "metrics", "store_status",  "store_types",
                                  "workers", "latency", "database_plan", "flush_remembered"};
-constexpr std::array kAudited{"down",
-                              "order",
-                              "repartition",
-                              "store_state",
-                              "store_events",
-                              "store_dead_letters",
-                              "store_remove_dead_letters"};
+constexpr std::array kAudited{
+    "down",        "order",        "repartition",        "give_up_queued",
+    "store_state", "store_events", "store_dead_letters", "store_remove_dead_letters"};
 
 template <class List>
 bool is_in(const List& list, std::string_view method) {

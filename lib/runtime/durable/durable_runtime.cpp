@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/raised.hpp"
+#include "wire/fields.hpp"
 
 namespace shardbus::runtime {
 
@@ -258,6 +259,24 @@ void DurableRuntime::store_dead_letter(Work& work, store::OutboxMessage notice) 
   store::EntityWrite& write = table_.write(record, bytes_of(notice));
   write.dead_letters.push_back({std::move(notice), Errc::unknown_outcome, *why});
   table_.hold(record, call);
+}
+
+// Takes from one shard only, so that the reply depends on one commit.
+bool DurableRuntime::give_up_waiting(const std::string& type, const ReplyAddress& to) {
+  constexpr Usage kPerCommit{4096, std::size_t{8} << 20};
+  for (DurableShard& shard : table_.shards()) {
+    if (!shard.has_queues() || !shard.serves()) continue;
+    Usage taken;
+    for (const auto& [id, queue] : shard.records)
+      outbox_.give_up_waiting(*queue, type, kPerCommit, taken);
+    if (taken.items == 0) continue;
+    OwnedReply count;
+    wire::Writer(count.data).uint(taken.items);
+    entities_.outputs.submit(shard.entities.output, table_.batch(shard).barrier,
+                             late_reply(to, std::move(count)));
+    return true;
+  }
+  return false;
 }
 
 void DurableRuntime::on_removed(EntityShard& shard, std::string_view id) {

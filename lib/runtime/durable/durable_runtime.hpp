@@ -31,6 +31,8 @@ class DurableRuntime final : public DurablePort {
     return std::min(reminders_.next_due(), outbox_.next_due());
   }
   bool settle_outbox() { return outbox_.settle(); }
+  // See give_up_queued. False: there was nothing to take, and `to` has not been answered.
+  bool give_up_waiting(const std::string& type, const ReplyAddress& to);
   [[nodiscard]] const Outbox& outbox() const { return outbox_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] const DurableTable& table() const { return table_; }

@@ -40,9 +40,9 @@ const Outbox::Lane& Outbox::insert(Record& sender, store::OutboxMessage message)
   Mail& mail = *sender.mail;
   Lane& lane = mail.lanes[{message.type, message.id}];
   if (lane == nullptr) lane = std::make_shared<OutboxLane>(OutboxLane{sender});
-  const auto reminder = wire::parse_headers(message.headers).reminder;
-  if (reminder && message.id == sender.id && message.type == sender.shard.type()) {
-    mail.ticks[std::string(*reminder)] = message.sequence;
+  if (message.type == sender.shard.type() && message.id == sender.id) {
+    if (const auto reminder = wire::parse_headers(message.headers).reminder)
+      mail.ticks[std::string(*reminder)] = message.sequence;
   }
   mail.usage.add(1, bytes_of(message));
   lane->payload_bytes += message.payload.size();
@@ -83,6 +83,24 @@ void Outbox::withdraw_tick(Record& sender, std::string_view name) {
   const Lane lane = sender.mail->lanes.at({sender.shard.type(), sender.id});
   remove(lane, tick->second);
   if (context_.config.test != nullptr) queue(lane);  // it may have been postponed for that tick
+}
+
+void Outbox::give_up_waiting(Record& queue, const std::string& type, Usage limit, Usage& taken) {
+  if (queue.mail == nullptr) return;
+  const auto found = queue.mail->lanes.find({type, queue.id});
+  if (found == queue.mail->lanes.end()) return;
+  const Lane lane = found->second;
+  if (lane->in_flight > 0 || lane->unreadable) return;
+  const std::string why = "an operator gave it up while the type " + type + " had no worker";
+  while (!lane->messages.empty() && taken.items < limit.items && taken.bytes < limit.bytes) {
+    const auto& [sequence, message] = *lane->messages.begin();
+    taken = {taken.items + 1, taken.bytes + bytes_of(message)};
+    if (sequence <= lane->last_in_doubt) {
+      give_up(lane, sequence, Errc::timeout, why + "; it may or may not have been applied");
+    } else {
+      give_up(lane, sequence, Errc::no_such_type, why);
+    }
+  }
 }
 
 void Outbox::queue(const Lane& lane) {
@@ -349,8 +367,10 @@ void Outbox::remove(const Lane& lane, std::uint64_t sequence) {
   unwrite(*lane, message);
   mail.usage.remove(1, bytes_of(message));
   lane->payload_bytes -= message.payload.size();
-  if (const auto reminder = wire::parse_headers(message.headers).reminder)
-    mail.ticks.erase(std::string(*reminder));
+  if (!mail.ticks.empty()) {
+    if (const auto reminder = wire::parse_headers(message.headers).reminder)
+      mail.ticks.erase(std::string(*reminder));
+  }
   lane->failures = lane->timeouts = 0;
   if (lane->messages.empty()) mail.lanes.erase({message.type, message.id});
 }

@@ -39,6 +39,9 @@ class Outbox {
   void on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages);
   // Removes the pending message of a reminder, if any.
   void withdraw_tick(Record& sender, std::string_view name);
+  // Turns the first stored tells that the queue has for the type into dead letters, and adds them
+  // to `taken` until that reaches `limit`. It takes none while one of them is on its way.
+  void give_up_waiting(Record& queue, const std::string& type, Usage limit, Usage& taken);
 
   void send();
   // For a stop with no node to take over: starts no further message. True once none is on its way,

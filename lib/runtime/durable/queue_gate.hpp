@@ -40,9 +40,9 @@ class QueueGate {
   std::vector<Lane> take_woken();
   // Nothing of the lane may be in flight.
   void take_back_releases(OutboxLane& lane);
+  [[nodiscard]] bool has_host(std::string_view type) const;
 
  private:
-  [[nodiscard]] bool has_host(std::string_view type) const;
   [[nodiscard]] std::int64_t now_ms() const { return link_.store_time(context_.app_now()); }
   void rewrite(OutboxLane& lane, store::OutboxMessage& message, std::int64_t released_ms);
 

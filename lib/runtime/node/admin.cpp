@@ -7,6 +7,7 @@
 
 #include "base/hash.hpp"
 #include "base/model/table.hpp"
+#include "runtime/data/queue_admin.hpp"
 #include "runtime/node/admin_entities.hpp"
 #include "runtime/node/admin_traffic.hpp"
 #include "runtime/node/admin_workers.hpp"
@@ -371,6 +372,12 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     return answer_result(plane, to, admin_traffic(call.payload, plane));
   } else if (call.method == "latency") {
     return answer_result(plane, to, admin_latency(call.payload, plane));
+  } else if (call.method == "queues") {
+    return answer_result(plane, to, describe_queues(plane.parts()));
+  } else if (call.method == "give_up_queued") {
+    const auto filter = unpack<TypeFilter>(call.payload);
+    if (!filter) return bad(filter.error());
+    return give_up_queued(plane.parts(), filter->type.value_or(""), to);
   } else if (call.method == "metrics") {
     return answer_result(plane, to, admin_metrics(plane));
   } else {
@@ -378,7 +385,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
         to,
         {Errc::no_such_method,
          "$node has status, members, shards, where, load, latency, down, order, plan, "
-         "database_plan, flush_remembered, "
+         "database_plan, flush_remembered, queues, give_up_queued, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
          "workers, failures, deduplicates, partitions, repartition, query, stored_ids and store_*",
          {}});
