@@ -186,18 +186,26 @@ TEST(CApiErrors, HaveTheirCause) {
   EXPECT_EQ(shardbus_ask(caller, &get, nullptr), shardbus_ok);
   EXPECT_EQ(shardbus_node_leave(host, kPatienceMs), shardbus_ok);
   EXPECT_EQ(shardbus_node_close(host), shardbus_ok);
-  get.timeout_ms = 20;
+  get.timeout_ms = 400;  // on a busy machine, an ask may end with its deadline instead
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kPatienceMs);
   while (shardbus_ask(caller, &get, nullptr) != shardbus_errc_no_such_type &&
          std::chrono::steady_clock::now() < deadline) {
   }
   EXPECT_STREQ(shardbus_last_error_cause(), "no_worker");
-  std::promise<std::string> cause;
-  const auto done = [](void* user, shardbus_errc, shardbus_bytes) {
-    static_cast<std::promise<std::string>*>(user)->set_value(shardbus_reply_cause());
+  using Answer = std::pair<shardbus_errc, std::string>;
+  const auto done = [](void* user, shardbus_errc code, shardbus_bytes) {
+    std::promise<Answer> own = std::move(*static_cast<std::promise<Answer>*>(user));
+    own.set_value({code, shardbus_reply_cause()});
   };
-  ASSERT_EQ(shardbus_ask_async(caller, &get, done, &cause), shardbus_ok);
-  EXPECT_EQ(cause.get_future().get(), "no_worker");
+  Answer answer;
+  while (answer.first != shardbus_errc_no_such_type &&
+         std::chrono::steady_clock::now() < deadline) {
+    std::promise<Answer> promise;
+    std::future<Answer> future = promise.get_future();
+    ASSERT_EQ(shardbus_ask_async(caller, &get, done, &promise), shardbus_ok);
+    answer = future.get();
+  }
+  EXPECT_EQ(answer.second, "no_worker");
   EXPECT_STREQ(shardbus_reply_cause(), "");
   EXPECT_EQ(shardbus_ask(caller, nullptr, nullptr), shardbus_errc_invalid_argument);
   EXPECT_STREQ(shardbus_last_error_cause(), "");
