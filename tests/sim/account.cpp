@@ -32,6 +32,9 @@ Account::Answer Account::handle(Effects& effects, std::string_view method,
   books_.check_state(account_, state_, effects.revision());
   const auto [number, part] = unpack<PostingValue>(payload).value();
   if (method == "write" || method == "read") {
+    // The rest of its round must then not overtake it.
+    if (branch_.versions && books_.request(number).enqueued && branch_.random.chance(0.1))
+      return {Errc::handler_failed, "for now"};
     const Wait none{number, state_};
     change(effects, number);
     return finish(none, false);
