@@ -40,9 +40,9 @@ const Outbox::Lane& Outbox::insert(Record& sender, store::OutboxMessage message)
   Mail& mail = *sender.mail;
   Lane& lane = mail.lanes[{message.type, message.id}];
   if (lane == nullptr) lane = std::make_shared<OutboxLane>(OutboxLane{sender});
-  const auto reminder = wire::parse_headers(message.headers).reminder;
-  if (reminder && message.id == sender.id && message.type == sender.shard.type()) {
-    mail.ticks[std::string(*reminder)] = message.sequence;
+  if (message.type == sender.shard.type() && message.id == sender.id) {
+    if (const auto reminder = wire::parse_headers(message.headers).reminder)
+      mail.ticks[std::string(*reminder)] = message.sequence;
   }
   mail.usage.add(1, bytes_of(message));
   lane->payload_bytes += message.payload.size();
@@ -64,10 +64,15 @@ void Outbox::restore(Record& sender, std::vector<store::OutboxMessage> messages)
 
 void Outbox::on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages) {
   for (const store::OutboxMessage& message : messages) {
+    const bool is_new = message.sequence > sender.mail->committed_sequence;
     sender.mail->committed_sequence = std::max(sender.mail->committed_sequence, message.sequence);
     const auto lane = sender.mail->lanes.find({message.type, message.id});
     if (lane == sender.mail->lanes.end()) continue;
-    if (sender.shard.has_queues()) QueueGate::on_committed(*lane->second, message);
+    if (sender.shard.has_queues()) {
+      QueueGate::on_committed(*lane->second, message);
+      if (is_new && context_.config.test == nullptr) pacer_.on_stored(context_.now);
+      pacer_.on_grown(lane->second);
+    }
     queue(lane->second);
   }
 }
@@ -78,6 +83,24 @@ void Outbox::withdraw_tick(Record& sender, std::string_view name) {
   const Lane lane = sender.mail->lanes.at({sender.shard.type(), sender.id});
   remove(lane, tick->second);
   if (context_.config.test != nullptr) queue(lane);  // it may have been postponed for that tick
+}
+
+void Outbox::give_up_waiting(Record& queue, const std::string& type, Usage limit, Usage& taken) {
+  if (queue.mail == nullptr) return;
+  const auto found = queue.mail->lanes.find({type, queue.id});
+  if (found == queue.mail->lanes.end()) return;
+  const Lane lane = found->second;
+  if (lane->in_flight > 0 || lane->unreadable) return;
+  const std::string why = "an operator gave it up while the type " + type + " had no worker";
+  while (!lane->messages.empty() && taken.items < limit.items && taken.bytes < limit.bytes) {
+    const auto& [sequence, message] = *lane->messages.begin();
+    taken = {taken.items + 1, taken.bytes + bytes_of(message)};
+    if (sequence <= lane->last_in_doubt) {
+      give_up(lane, sequence, Errc::timeout, why + "; it may or may not have been applied");
+    } else {
+      give_up(lane, sequence, Errc::no_such_type, why);
+    }
+  }
 }
 
 void Outbox::queue(const Lane& lane) {
@@ -92,8 +115,13 @@ void Outbox::queue(const Lane& lane) {
     return;
   }
   if (lane->failures > 0) wait += milliseconds(10 << std::min(lane->failures, kDoublingsMax));
-  if (wait == Duration::zero()) return ready_.push_back(lane);
-  backing_off_.emplace(context_.now + wait, lane);
+  if (wait > Duration::zero()) return (void)backing_off_.emplace(context_.now + wait, lane);
+  const store::OutboxMessage& first = lane->messages.begin()->second;
+  if (lane->sender.shard.has_queues() && catalog_.is_durable(first.type)) {
+    const milliseconds age(link_.store_time(context_.app_now()) - first.created_ms);
+    if (pacer_.delay(lane, age, context_.now)) return;
+  }
+  ready_.push_back(lane);
 }
 
 Duration Outbox::wait_for(const store::OutboxMessage& message) const {
@@ -123,6 +151,7 @@ void Outbox::send() {
   if (gate_.has_waiting()) {
     for (const Lane& lane : gate_.take_woken()) queue(lane);
   }
+  while (pacer_.next_deadline() <= context_.now) ready_.push_back(pacer_.take());
   constexpr std::size_t kPerPass = 8192;
   for (std::size_t left = kPerPass; left > 0 && windows_.has_next(); --left) {
     const auto [receiver, lane] = windows_.next();
@@ -168,7 +197,8 @@ void Outbox::offer(const Lane& lane) {
 
 Time Outbox::next_deadline() const {
   if (!ready_.empty() || windows_.has_next()) return context_.now;
-  return backing_off_.empty() ? kNever : backing_off_.begin()->first;
+  return std::min(pacer_.next_deadline(),
+                  backing_off_.empty() ? kNever : backing_off_.begin()->first);
 }
 
 bool Outbox::open_queue(const Lane& lane, std::int64_t oldest_ms) {
@@ -337,8 +367,10 @@ void Outbox::remove(const Lane& lane, std::uint64_t sequence) {
   unwrite(*lane, message);
   mail.usage.remove(1, bytes_of(message));
   lane->payload_bytes -= message.payload.size();
-  if (const auto reminder = wire::parse_headers(message.headers).reminder)
-    mail.ticks.erase(std::string(*reminder));
+  if (!mail.ticks.empty()) {
+    if (const auto reminder = wire::parse_headers(message.headers).reminder)
+      mail.ticks.erase(std::string(*reminder));
+  }
   lane->failures = lane->timeouts = 0;
   if (lane->messages.empty()) mail.lanes.erase({message.type, message.id});
 }

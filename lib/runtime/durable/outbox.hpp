@@ -7,6 +7,7 @@
 #include <map>
 
 #include "runtime/durable/queue_gate.hpp"
+#include "runtime/durable/queue_pacer.hpp"
 #include "runtime/durable/receiver_windows.hpp"
 #include "runtime/durable/store_link.hpp"
 
@@ -38,6 +39,9 @@ class Outbox {
   void on_committed(Record& sender, const std::vector<store::OutboxMessage>& messages);
   // Removes the pending message of a reminder, if any.
   void withdraw_tick(Record& sender, std::string_view name);
+  // Turns the first stored tells that the queue has for the type into dead letters, and adds them
+  // to `taken` until that reaches `limit`. It takes none while one of them is on its way.
+  void give_up_waiting(Record& queue, const std::string& type, Usage limit, Usage& taken);
 
   void send();
   // For a stop with no node to take over: starts no further message. True once none is on its way,
@@ -78,8 +82,9 @@ class Outbox {
   Ask ask_;
   EndReminder end_reminder_;
   QueueGate gate_{context_, catalog_, link_, table_};
+  QueuePacer pacer_;
   std::deque<std::weak_ptr<OutboxLane>> ready_;
-  std::multimap<Time, std::weak_ptr<OutboxLane>> backing_off_;
+  DelayedLanes backing_off_;
   // Lanes that wait for a test's clock, by due time and operation id. They do not count as queued.
   std::map<std::pair<Time, std::string>, std::weak_ptr<OutboxLane>> postponed_;
   ReceiverWindows windows_{
