@@ -79,13 +79,61 @@ func lookUp(ctx context.Context, host, port string) (found lookup) {
 	return found
 }
 
+// preferAnswering probes all candidates at once, and swaps the first that answers, or else the last
+// to fail, to the front. A probe opens no session, so a worker still attaches to only one node.
+func preferAnswering[T any](ctx context.Context, candidates []T,
+	answers func(context.Context, T) bool) {
+	if len(candidates) < 2 {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answered, failed := make(chan int, len(candidates)), make(chan int, len(candidates))
+	pending := map[int]bool{}
+	for i, candidate := range candidates {
+		pending[i] = true
+		go func(i int, candidate T) {
+			if answers(ctx, candidate) {
+				answered <- i
+			} else {
+				failed <- i
+			}
+		}(i, candidate)
+	}
+	for len(pending) > 1 {
+		select {
+		case i := <-answered:
+			pending = map[int]bool{i: true}
+		case i := <-failed:
+			delete(pending, i)
+		}
+	}
+	for i := range pending {
+		candidates[0], candidates[i] = candidates[i], candidates[0]
+	}
+}
+
+func endpointAnswers(ctx context.Context, endpoint string) bool {
+	return mechanismOf(ctx, endpoint) != ""
+}
+
+func addressAnswers(ctx context.Context, a *address) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the resolver may be silent too
+	defer cancel()
+	endpoints := lookUp(ctx, a.host, a.port).endpoints
+	preferAnswering(ctx, endpoints, endpointAnswers)
+	return len(endpoints) > 0 && endpointAnswers(ctx, endpoints[0])
+}
+
 // mechanismOf reads "CURVE" or "NULL" from a node's ZMTP greeting. It returns "" on failure.
 func mechanismOf(ctx context.Context, endpoint string) string {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	connection, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", endpoint)
 	if err != nil {
 		return ""
 	}
-	defer connection.Close()
+	go func() { <-ctx.Done(); _ = connection.Close() }()
 	_ = connection.SetDeadline(time.Now().Add(time.Second))
 	_, _ = connection.Write([]byte{0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 3})
 	greeting := make([]byte, 32)

@@ -28,6 +28,7 @@ type driver struct {
 	keys      keyring
 	hello     []byte
 	pumps     sync.WaitGroup
+	moving    bool // the latest session was drained, so calls are waiting for the next
 }
 
 // ending says how a connection, or the attempt to make one, has ended.
@@ -46,11 +47,15 @@ func (d *driver) run(ctx context.Context, next int) {
 	defer d.pumps.Wait()
 	for backoff := reconnectPause; ctx.Err() == nil; {
 		var round []ending
-		for range d.addresses {
-			round = append(round, d.tryAddress(ctx, d.addresses[next%len(d.addresses)])...)
+		d.addresses, next = append(d.addresses[next:], d.addresses[:next]...), 0
+		for next < len(d.addresses) {
+			if d.moving { // the drained address stays last
+				preferAnswering(ctx, d.addresses[next:len(d.addresses)-1], addressAnswers)
+			}
+			round = append(round, d.tryAddress(ctx, d.addresses[next])...)
 			next++
 			if last := round[len(round)-1]; last.served {
-				round, backoff = []ending{last}, reconnectPause
+				round, backoff, d.moving = []ending{last}, reconnectPause, last.draining
 				break
 			}
 		}
@@ -75,7 +80,8 @@ func (d *driver) afterRound(round []ending, backoff time.Duration) time.Duration
 			problem = end.err
 		}
 		allPermanent = allPermanent && end.permanent()
-		if end.retryAfter > 0 {
+		// The advice of a leaving node says nothing about its successor at that address.
+		if end.retryAfter > 0 && !(d.moving && end.err.Code == ErrNotReady) {
 			pause = least(pause, end.retryAfter)
 		} else if !end.permanent() {
 			pause = least(pause, backoff)
@@ -99,8 +105,11 @@ func sleep(ctx context.Context, duration time.Duration) bool {
 // tryAddress returns at least one ending, and stops at the first record that gave a session.
 func (d *driver) tryAddress(ctx context.Context, a *address) (ends []ending) {
 	found := a.resolve(ctx)
-	for _, endpoint := range found.endpoints {
-		if ends = append(ends, d.tryKeys(ctx, endpoint)); ends[len(ends)-1].served {
+	for i := range found.endpoints {
+		if d.moving {
+			preferAnswering(ctx, found.endpoints[i:], endpointAnswers)
+		}
+		if ends = append(ends, d.tryKeys(ctx, found.endpoints[i])); ends[len(ends)-1].served {
 			break
 		}
 	}

@@ -1,6 +1,8 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Address, endpointOf, mechanismOf, parseAddresses, resolve } from "./addresses.js";
+import {
+  type Address, endpointOf, firstToAnswer, mechanismOf, parseAddresses, resolve,
+} from "./addresses.js";
 import * as check from "./checks.js";
 import { ClosedError, describe, ShardbusError } from "./errors.js";
 import { type Curve, loadKeys } from "./keys.js";
@@ -132,7 +134,8 @@ export class Dialer {
   /** Ends when a session that has opened is retired, or when every address has failed. */
   async #tryRound(): Promise<Omit<Ending, "error">> {
     let retryAfterMs = 0;
-    for (const [index, address] of this.#addresses.entries()) {
+    for (const index of this.#addresses.keys()) {
+      const address = await this.#choose(this.#addresses, index, -1); // the drained one stays last
       const ending = await this.#tryAddress(address);
       if (!this.#continues()) break;
       if (!ending.drained) this.#noteFailure(address, ending.error);
@@ -148,6 +151,15 @@ export class Dialer {
     return { opened: false, retryAfterMs };
   }
 
+  /** Returns `list[start]`. After a DRAIN, the first to answer before `end` takes that place. */
+  async #choose(list: Address[], start: number, end?: number): Promise<Address> {
+    if (this.#followsDrain) {
+      const winner = start + await firstToAnswer(list.slice(start, end), this.#stopped.signal);
+      list.splice(start, 0, ...list.splice(winner, 1));
+    }
+    return list[start]!;
+  }
+
   #noteFailure(address: Address, error: ShardbusError): void {
     if (this.#hadSession && this.#failures.get(address)?.message !== error.message) {
       escaping(this.options.warn)(`reconnecting after ${error.message}`);
@@ -158,8 +170,9 @@ export class Dialer {
   async #tryAddress(address: Address): Promise<Ending> {
     try {
       const endings = [];
-      for (const record of await resolve(address)) {
-        const ending = await this.#tryKeys(record);
+      const records = await resolve(address);
+      for (const index of records.keys()) {
+        const ending = await this.#tryKeys(await this.#choose(records, index));
         if (ending.opened) return ending;
         endings.push(ending);
       }

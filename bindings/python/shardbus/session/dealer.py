@@ -43,6 +43,7 @@ class Dealer:
         self._resolver = resolver
         # States that follow a worker to its next node wait for only a few seconds.
         self._dialer = Dialer(resolver, session.settings.addresses, session.settings.first,
+                              lambda endpoint: MechanismProbe(context, poller, endpoint),
                               hurried=session.settings.role == "worker")
         self._frames: collections.deque = collections.deque()
         self._socket: Optional[zmq.Socket] = None
@@ -64,9 +65,9 @@ class Dealer:
             return
         broken = self._monitor in ready and self._take_events()
         if self._socket in ready or broken:
-            rejection = self.session.rejection
+            session, rejection = self.session, self.session.rejection
             self._drain(broken)
-            if self.session.state == "open":
+            if self.session.state == "open" or self.session is not session:
                 self._dialer.succeeded()
             elif self.session.rejection is not rejection:
                 self._dialer.rejected(clock.now())
@@ -129,7 +130,7 @@ class Dealer:
         self.close(0)
         self._frames.clear()
         if self.session.moving:
-            self._dialer.hurry()
+            self._dialer.begin_move()
         endpoint = self._dialer.next_endpoint(now)
         while endpoint is not None and not self._begin(endpoint):
             endpoint = self._dialer.next_endpoint(now) if self._dialer.has_more_records else None
@@ -164,6 +165,7 @@ class Dealer:
 
     def retire(self) -> None:
         """Closes the socket. A session that ended gracefully has its GOODBYE to send."""
+        self._dialer.end_race()
         if self.session.state == "stopped":
             self.send()
             self.finish()
@@ -172,6 +174,7 @@ class Dealer:
 
     def finish(self) -> None:
         """Closes the socket for good, once what was sent to a node that greeted us is out."""
+        self._dialer.end_race()
         self.close(0 if self.session.welcome is None else LINGER_MS)
 
     def close(self, linger_ms: int) -> None:

@@ -27,7 +27,11 @@ class MechanismProbe:
             zmq.EVENT_CLOSED | zmq.EVENT_CONNECT_RETRIED)
         poller.register(self._socket)
         poller.register(self._monitor)
-        self._socket.connect(endpoint)
+        try:
+            self._socket.connect(endpoint)
+        except zmq.ZMQError:
+            self.close()
+            raise
 
     def result(self) -> bytes | None:
         """None while it is unknown; empty if the endpoint is closed or does not speak ZMTP 3."""

@@ -28,11 +28,12 @@ final class Dialer {
   private static final int PROBE_MS = 1000;
   private static final long PAUSE_MS = 25;
 
-  private final List<Address> addresses;
+  private final List<Address> addresses; // the next one first
   private final Keys keys;
   private final Deque<Target> targets = new ArrayDeque<>();
   private final Set<Address> refusing = new HashSet<>();
-  private int index;
+  private boolean moving; // the latest session was drained, so calls are waiting for the next
+  private InetAddress chosenHost;
   private int keyCount;
   private int tried; // addresses since the last session
   private long retryAfterMs;
@@ -40,16 +41,20 @@ final class Dialer {
   private ShardbusException error;
 
   Dialer(List<Address> addresses, Keys keys, int first) {
-    this.addresses = addresses.stream().distinct().toList();
+    this.addresses = new ArrayList<>(addresses.stream().distinct().toList());
     this.keys = keys;
-    this.index = first % this.addresses.size();
+    Collections.rotate(this.addresses, -first);
   }
 
   /** Returns null if the next address cannot be resolved; {@link #error} says why. */
   Target next() {
     if (targets.isEmpty()) {
-      Address address = addresses.get(index);
-      index = (index + 1) % addresses.size();
+      int untried = addresses.size() - 1 - tried % addresses.size(); // but for the drained one
+      Address address = moving && untried > 1
+          ? Race.winner(addresses.subList(0, untried), Dialer::answers) : addresses.get(0);
+      addresses.remove(address);
+      addresses.add(address);
+      chosenHost = null;
       tried++;
       try {
         List<String> serverKeys = serverKeys();
@@ -60,7 +65,36 @@ final class Dialer {
         note(new ShardbusException(ErrorCode.UNREACHABLE, address + ": " + e.getMessage(), e));
       }
     }
-    return targets.poll();
+    return moving && !targets.isEmpty() ? takeAnswering() : targets.poll();
+  }
+
+  // A record keeps its turn until each key has been tried.
+  private Target takeAnswering() {
+    List<InetAddress> hosts = targets.stream().map(Target::host).distinct().toList();
+    if (chosenHost == null || !hosts.contains(chosenHost)) {
+      chosenHost = firstToAnswer(targets.element().address(), hosts);
+    }
+    Target next = targets.stream().filter(each -> each.host().equals(chosenHost)).findFirst().get();
+    targets.remove(next);
+    return next;
+  }
+
+  private static InetAddress firstToAnswer(Address address, List<InetAddress> hosts) {
+    return Race.winner(hosts, host -> answers(address, host));
+  }
+
+  private static boolean answers(Address address) {
+    try {
+      List<InetAddress> hosts = List.of(InetAddress.getAllByName(address.host()));
+      return answers(address, firstToAnswer(address, hosts));
+    } catch (UnknownHostException e) {
+      return false;
+    }
+  }
+
+  // This opens no session, so a worker still attaches to only one node.
+  private static boolean answers(Address address, InetAddress host) {
+    return !mechanism(new Target(address, host, null)).isEmpty();
   }
 
   // Twice each: a wrong key looks the same as a lost connection.
@@ -80,6 +114,7 @@ final class Dialer {
     targets.clear();
     refusing.clear();
     tried = 0;
+    moving = drained;
     // Without a pause, a node that breaks each session at once would cause a busy loop.
     retryAfterMs = drained ? 0 : PAUSE_MS;
     error = null;
@@ -105,7 +140,10 @@ final class Dialer {
 
   void rejected(Target target, ShardbusException reason, long retryAfter) {
     targets.removeIf(other -> other.host().equals(target.host()));
-    retryAfterMs = Math.max(retryAfterMs, retryAfter);
+    // The advice of a leaving node says nothing about its successor, or about the other nodes.
+    if (!moving || reason.code() != ErrorCode.NOT_READY) {
+      retryAfterMs = Math.max(retryAfterMs, retryAfter);
+    }
     if (reason.code().retry() == ErrorCode.Retry.NO) {
       refusing.add(target.address());
     }
