@@ -71,7 +71,9 @@ func (m *message) setHeader(name string, value any) {
 
 // objection says why a session must not carry the message.
 func (m *message) objection(s *session) *Error {
-	if a := m.sender; a != nil && a.kind.durable() && (a.discarded || a.session != s) {
+	// A node accepts the messages of an entity that it has deactivated, so its successor may too.
+	if a := m.sender; a != nil && a.kind.durable() &&
+		(a.discarded || a.session != s && a.session.phase == serving) {
 		return a.staleError()
 	}
 	if m.done != nil && m.origin != nil && m.origin.undone.Load() { // it was queued, or is retried
@@ -101,8 +103,8 @@ func (m *message) pack(s *session, correlation uint64) []byte {
 	const elements, greeted = 12, 1
 	if m.sender != nil && m.sender.session == s {
 		m.setHeader("$act", m.sender.number)
-	} else {
-		delete(m.headers, "$act") // the number means something else in another session
+	} else if delete(m.headers, "$act"); m.sender != nil {
+		delete(m.headers, "$chain") // both have numbers that mean something else in another session
 	}
 	p, left := s.scratch[:0].array(elements), time.Duration(0)
 	if m.done == nil {

@@ -22,6 +22,7 @@ class Origin(NamedTuple):
     epoch: int  # of the session in which that number is valid
     durable: bool
     holds_ask: Callable[[Call], bool] | None = None  # true if the entity will send it later
+    handed_off: Callable[[], bool] = lambda: False  # it ended gracefully, as did its session
 
 
 class AskHandle:

@@ -228,7 +228,8 @@ class Outbox:
         (name, entity_id, method, payload, deadline, _, headers, generation, repeats, origin,
          handle, batch) = call
         if origin and origin.epoch != self.epoch:  # its number may now be another entity's
-            headers = {key: item for key, item in (headers or {}).items() if key != "$act"} or None
+            headers = {key: item for key, item in (headers or {}).items()
+                       if key not in ("$act", "$chain")} or None
         left = 0  # no limit
         if number and deadline is not None:
             left = int(max(0, min((deadline - now) * 1000, wire.TIME_LEFT_MS))) or -1
@@ -237,7 +238,7 @@ class Outbox:
             error = Cancelled()
         elif repeats and not welcome.lifecycle:
             error = cannot_deduplicate(f"node {self._peer()}")
-        elif origin and origin.epoch != self.epoch and origin.durable:
+        elif origin and origin.epoch != self.epoch and origin.durable and not origin.handed_off():
             error = StaleOwner(  # it may reveal changes that were never committed
                 f"a message to {name} was not sent, because its durable sender ended with the "
                 "previous session; send it again from the new object")

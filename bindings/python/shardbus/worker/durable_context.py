@@ -213,7 +213,8 @@ class DurableContext(Context):
         if caller is not self._worker:
             return call
         self._refuse_in_apply("ask")
-        lost = self._discarded or self.epoch != self._worker._protocol.epoch
+        lost = self._discarded or not (self.epoch == self._worker._protocol.epoch
+                                       or self._is_handed_off())
         if lost or (self._rolled_back and SCOPE.get() not in self._open):
             raise self._replaced()
         if self._is_abandoned():
@@ -221,7 +222,11 @@ class DurableContext(Context):
                              "rolled back; stop the work")
         self._flush_reports()
         return call._replace(headers={**(call.headers or {}), "$act": self._activation},
-                             origin=Origin(self.epoch, True, self._hold_ask))
+                             origin=Origin(self.epoch, True, self._hold_ask, self._is_handed_off))
+
+    def _is_handed_off(self) -> bool:
+        """Its own node would accept its messages, so the node after a DRAIN may get them."""
+        return self._ended and not self._discarded and self._worker._protocol.continues(self.epoch)
 
     def _hold_ask(self, call: Call) -> bool:
         """An ask from outside a turn waits for a save, unless that save may be waiting for it."""

@@ -170,10 +170,14 @@ class WorkerProtocol(Handler):
 
     # --- from entities ---
 
+    def continues(self, epoch: int) -> bool:
+        """True unless the session `epoch` or a later one was lost. Any thread may ask."""
+        return self._answers_from <= epoch <= self.epoch
+
     def post_answer(self, envelope: bytes, epoch: int | None) -> None:
         """Sends a reply or error, unless the session `epoch` or a later one was lost."""
         def send() -> None:
-            if epoch is not None and self._answers_from <= epoch <= self.epoch:
+            if epoch is not None and self.continues(epoch):
                 self.session.answer(envelope, clock.now())
             else:
                 self.answers_dropped(1)

@@ -160,12 +160,12 @@ final class Activation {
       handedOver = turn.reason != null || turn.mode == Turn.LOAD_ONLY
           || turn.mode == Turn.RESUME && report.outcome() != Report.Outcome.DONE;
     }
-    turns.post(turn, discarded ? Report.of(report.outcome(), null) : report);
-    interrupted |= report.interrupts();
     boolean dormant = turn.keep && !type.durable && report.data() != null;
     if (turn.reason != null && !dormant) {
-      turns.forget(number);
+      turns.forget(number); // first, or a DRAIN that follows the report would discard it
     }
+    turns.post(turn, discarded ? Report.of(report.outcome(), null) : report);
+    interrupted |= report.interrupts();
     Turn next = wantsNext ? take() : null;
     advance();
     return next;

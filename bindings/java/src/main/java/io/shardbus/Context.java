@@ -40,7 +40,7 @@ public final class Context {
 
   Context(
       Turns turns, Turn turn, Definition<?> type, Instance<?> instance, BooleanSupplier discarded) {
-    this.origin = new Message.Origin(turns.session, turn.activation, type.durable);
+    this.origin = new Message.Origin(turns.session, turn.activation, type.durable, discarded);
     this.cancellation = turn.cancellation;
     this.provenance = new Provenance(turn, Field.NIL);
     this.link = turns.link;
