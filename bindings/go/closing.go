@@ -31,6 +31,8 @@ func (s *session) advanceClose(kind uint64) {
 	case kind == kindDone && s.phase == awaitingDone:
 		s.phase = finished
 		signal(s.wake)
+	case kind == kindGoodbye && s.phase != serving && !p.leaving: // or it answers the empty OFFER
+		s.lose("the node shut down")
 	case kind == kindDone && s.phase != finished:
 		s.lose("the node closed the session without confirming its calls")
 	}
@@ -44,6 +46,17 @@ func (p *peer) holdsCalls() bool {
 		}
 	}
 	return false
+}
+
+// holdsOnlyOthers is true if calls await a FIN_ACK, and none of them can be from this activation.
+// Its report then goes ahead, because the old node may be waiting for its shard to move.
+func (p *peer) holdsOnlyOthers(a *activation) bool {
+	others := p.holdsCalls()
+	for queued := p.queue.Front(); others && queued != nil; queued = queued.Next() {
+		sender := queued.Value.(*message).sender
+		others = sender != nil && sender != a
+	}
+	return others
 }
 
 // wasDrained is true if the ask went to a node that has since told this peer to use another.

@@ -428,7 +428,8 @@ func (s *scheduler) answer(t *turn) {
 }
 
 func (s *scheduler) complete(t *turn, data []byte) {
-	if t.handsOver() { // behind its tells, or those of its next host could overtake them
+	// Behind its tells, or those of its next host could overtake them.
+	if t.handsOver() && !t.peer.holdsOnlyOthers(t.owner) {
 		var alone reports
 		alone.end(t, data)
 		t.peer.submit(&message{report: alone.take(), sender: t.owner})

@@ -296,6 +296,7 @@ func (s *session) take(e envelope) {
 		if s.goodbyeAt.IsZero() {
 			s.goodbyeAt = s.heard
 		}
+		s.advanceClose(e.kind)
 	case kindDrain, kindFinAck, kindDone:
 		s.advanceClose(e.kind)
 	case kindNoSession, kindReject:

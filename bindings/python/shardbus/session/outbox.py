@@ -48,6 +48,9 @@ class Outbox:
         self.epoch += 1
         self._granted, self._count, self._bytes = credit, 0, 0
         self.ready.clear()
+        if self.holds_calls:
+            self.waiting = collections.deque(
+                sorted(self.waiting, key=lambda item: type(item) is not bytes))
 
     def session_lost(self, why: str) -> None:
         """What was sent and has no answer may have happened; calls that were not sent stay."""
@@ -139,12 +142,24 @@ class Outbox:
         return payload_bytes
 
     def add_answer(self, envelope: bytes) -> bool:
-        """Sends it if it is next and has credit. False: it was queued."""
-        if not self.waiting and type(envelope) is bytes and self._spend(envelope):
+        """Sends it if it has credit and need not wait for calls. False: it was queued."""
+        if ((not self.waiting or self.holds_calls) and type(envelope) is bytes
+                and self._spend(envelope)):
             self.flushed += 1
             return True
         self.queue_answer(envelope)
         return False
+
+    def holds_only_others(self, activation: int) -> bool:
+        """True if calls await a FIN_ACK, and nothing that waits can be from this activation."""
+        def may_be_own(item: int | Call | bytes) -> bool:
+            call = self.asks.unsent.get(item) if isinstance(item, int) else item
+            if not isinstance(call, Call):
+                return type(call) is bytes
+            return call.origin is None or (call.origin.epoch == self.epoch
+                                           and (call.headers or {}).get("$act") == activation)
+
+        return self.holds_calls and not any(map(may_be_own, self.waiting))
 
     def queue_answer(self, envelope: bytes) -> None:
         self.waiting.append(envelope)

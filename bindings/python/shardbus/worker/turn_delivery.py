@@ -206,7 +206,9 @@ class TurnDelivery(Delivery):
         if turn.is_invoke:
             self._add_report(turn, outcome, data)
             return
-        reports = self._states if turn.reason == "moved" else self._reports
+        # The old node's FIN_ACK may itself be waiting for this shard to move.
+        queues = turn.reason == "moved" and not session.outbox.holds_only_others(slot.number)
+        reports = self._states if queues else self._reports
         if data and len(data) > session.payload_limit and turn.durable:
             data = self.parts.send_excess(number, data)
         elif (turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES
