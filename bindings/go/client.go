@@ -121,6 +121,8 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	hello["addresses"] = len(d.addresses)
 	p.hosted.announce(hello, config, len(d.addresses), p.slots)
 	d.hello = control(kindHello, hello)
+	hello["types"], hello["behaviours"] = []any{}, map[string]any{}
+	d.lastHello = control(kindHello, hello)
 	if d.keys, err = loadKeyring(config.ClientKey, config.ServerKey); err != nil {
 		return nil, err
 	}

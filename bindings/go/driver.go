@@ -27,6 +27,7 @@ type driver struct {
 	addresses []*address
 	keys      keyring
 	hello     []byte
+	lastHello []byte // without types
 	pumps     sync.WaitGroup
 	moving    bool // the latest session was drained, so calls are waiting for the next
 }
@@ -155,7 +156,7 @@ func authenticationFailed(endpoint, reason string) ending {
 
 // connect makes one connection, and waits until it ends or the node drains it.
 func (d *driver) connect(ctx context.Context, endpoint, serverKey string) ending {
-	session := d.peer.beginSession(ctx, endpoint, d.hello)
+	session := d.peer.beginSession(ctx, endpoint, d.hello, d.lastHello)
 	if session == nil {
 		return ending{refusal: refusal{err: fail(ErrStopped, "closed")}}
 	}

@@ -71,8 +71,8 @@ func (p *peer) withDeadline(ctx context.Context) (context.Context, context.Cance
 }
 
 // beginSession returns nil if ctx ends first. A stopping worker waits until it has something to
-// send, because each node that it attaches to may give it entities.
-func (p *peer) beginSession(ctx context.Context, endpoint string, hello []byte) *session {
+// send. After a DRAIN it uses the `last` HELLO, so that the next node gives it no entities.
+func (p *peer) beginSession(ctx context.Context, endpoint string, hello, last []byte) *session {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.await(ctx, func() bool { return !p.leaving || p.queue.Len() > 0 })
@@ -80,6 +80,9 @@ func (p *peer) beginSession(ctx context.Context, endpoint string, hello []byte) 
 		return nil
 	}
 	s := newSession(p, endpoint, hello)
+	if p.leaving && p.session.phase != serving {
+		s.hello, s.typeless = last, true
+	}
 	p.sessions = append(p.sessions, s)
 	return s
 }

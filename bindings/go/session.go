@@ -21,6 +21,7 @@ type session struct {
 	welcome   welcome
 	turns     *scheduler // only in a worker
 	served    bool       // the node has sent WELCOME
+	typeless  bool       // a stopping worker has opened it only to send
 	receiving bool       // the driver is here, and inspects the turns next
 	ended     refusal
 	pauses    pauseWatch
@@ -118,7 +119,9 @@ func (s *session) takesCalls() bool {
 }
 
 // handedOff is true once the node has said that it has no more turns for this worker.
-func (s *session) handedOff() bool { return s.phase != serving || !s.goodbyeAt.IsZero() }
+func (s *session) handedOff() bool {
+	return s.typeless || s.phase != serving || !s.goodbyeAt.IsZero()
+}
 
 func (s *session) hasUnconfirmedTells() bool { return s.peer.tells.settled < s.lastTell }
 

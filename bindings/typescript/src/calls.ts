@@ -130,9 +130,12 @@ export class Calls {
     await this.#changed.until(() => !this.#queued.size, DAY_MS);
   }
 
-  failQueued(error: ShardbusError, spares?: (message: Message) => boolean): void {
-    for (const call of this.#queued) if (!spares?.(call.message)) this.#fail(call, error);
+  /** Returns how many of them were tells. */
+  failQueued(error: ShardbusError, spares?: (message: Message) => boolean): number {
+    const failing = [...this.#queued].filter(({ message }) => !spares?.(message));
+    for (const call of failing) this.#fail(call, error);
     this.#changed.notify();
+    return failing.filter(({ isAsk }) => !isAsk).length;
   }
 
   opened(session: Session): void {
@@ -185,16 +188,19 @@ export class Calls {
     }, timeoutMs);
   }
 
-  closed(session: Session, why: ShardbusError): void {
+  /** Returns how many tells the session has left unconfirmed. */
+  closed(session: Session, why: ShardbusError): number {
+    let lost = 0;
     if (this.#session === session) this.#session = undefined;
     if (this.#carrier === session) {
       this.#carrier = undefined;
-      const lost = this.#tells.sessionLost(why.message);
+      lost = this.#tells.sessionLost(why.message);
       if (lost) this.warn(`${lost} tells may be lost, because the session ended: ${why.message}`);
     }
     const error = new ShardbusError("unknown_outcome", `the session ended: ${why.message}`);
     for (const call of this.#openOn(session)) this.#fail(call, error);
     this.#drain();
+    return lost;
   }
 
   #openOn(session: Session): Call[] {

@@ -79,7 +79,8 @@ export class Worker implements AsyncDisposable {
   /**
    * Finishes running handlers, hands the entities and their states back, and disconnects. If that
    * makes no progress for `timeoutMs` (default 10000), it disconnects and rejects with `timeout`.
-   * It rejects with `unknown_outcome` if an entity could not be saved or was dropped meanwhile.
+   * It rejects with `unknown_outcome` if an entity could not be saved or was dropped meanwhile, or
+   * if replies or tells were lost with their session.
    * Messages that have not started after half the timeout go back to the node.
    * States that no other host takes are not an error; see `lostStates`.
    */
@@ -237,13 +238,15 @@ export class Worker implements AsyncDisposable {
     if (this.#leaving && !host.released) {
       this.#warn(`the session ended before all entities were handed back: ${why.message}`);
     }
+    let lost = host.answers.takeUnsent().length;
     host.closed();
     this.#hosts.delete(session);
-    this.#calls.closed(session, why);
+    lost += this.#calls.closed(session, why);
     if (!session.drained) {
-      this.#calls.failQueued(new ShardbusError("stale_owner", `the session ended: ${why.message}`),
-        ({ origin }) => !!origin?.host.session.drained);
+      const stale = new ShardbusError("stale_owner", `the session ended: ${why.message}`);
+      lost += this.#calls.failQueued(stale, ({ origin }) => !!origin?.host.session.drained);
     }
+    if (lost) host.loss ??= `no node has confirmed ${lost} replies and tells: ${why.message}`;
     this.#changed.notify();
   }
 }

@@ -39,8 +39,9 @@ class Channel(abc.ABC):
         self.answers = AnswerBacklog(answers_drained)
         self.outbox = Outbox(self.answers, counters, lambda: self.peer)
         self._asks, self._tells, self._out = self.outbox.asks, self.outbox.tells, self.outbox.ready
-        # Those without an answer, as (time, tells sent before it, bytes overdrawn before it).
-        self._pings: collections.deque[tuple[float, int, int]] = collections.deque()
+        # Those without an answer, with their time and the tells, overdraft and replies until then.
+        self._pings: collections.deque[tuple[float, int, int, int]] = collections.deque()
+        self._replies_read = 0  # of `outbox.replies_sent`
         self._heard_at = self._sent_at = self._pinged_at = self._ticked_at = 0.0
 
     @property
@@ -98,7 +99,7 @@ class Channel(abc.ABC):
         self.state, self.welcome, self.address = "open", other.welcome, other.address
         self._heard_at, self._sent_at = other._heard_at, other._sent_at
         self._pinged_at, self._ticked_at = other._pinged_at, other._ticked_at
-        self._pings.extend((sent, tells, 0) for sent, tells, _ in other._pings)
+        self._pings.extend((sent, tells, 0, 0) for sent, tells, _, _ in other._pings)
         other.outbox.move_sent(self.outbox)
         self._tells, other._tells = self.outbox.tells, other.outbox.tells
         other.successor = self
@@ -125,12 +126,15 @@ class Channel(abc.ABC):
         """Asks the node for an answer that comes once it has read all that was sent."""
         if self.state == "open":
             self._pinged_at = now
-            self._pings.append((now, self._tells.total, self.answers.overdrawn))
+            self._pings.append((now, self._tells.total, self.answers.overdrawn,
+                                self.outbox.replies_sent))
             self.send(wire.envelope(Kind.PING))
 
     def _take_pong(self) -> float | None:
         """Returns when its PING was sent."""
-        sent, tells, overdrawn = self._pings.popleft() if self._pings else (None, 0, 0)
+        if not self._pings:
+            return None
+        sent, tells, overdrawn, self._replies_read = self._pings.popleft()
         self._tells.confirm(tells)
         self.answers.confirm(overdrawn)
         return sent

@@ -30,6 +30,7 @@ class Outbox:
         self.tells = SentTells()
         self.epoch = 0  # changes when a session begins or ends
         self.flushed = 0  # messages that left the queue, ever
+        self.replies_sent = 0  # ever
         self.tell_bytes = 0  # payloads of those that wait
         # Correlations of asks, tells as Call, answers of a worker as bytes.
         self.waiting: collections.deque[int | Call | bytes] = collections.deque()
@@ -43,6 +44,10 @@ class Outbox:
         self.pack = wire.packer()
         self._granted = (0, 0)
         self._count = self._bytes = 0  # spent
+
+    @property
+    def unsent_replies(self) -> int:
+        return sum(type(item) is bytes for item in self.waiting)
 
     def session_opened(self, credit: tuple[int, int]) -> None:
         self.epoch += 1
@@ -146,6 +151,7 @@ class Outbox:
         if ((not self.waiting or self.holds_calls) and type(envelope) is bytes
                 and self._spend(envelope)):
             self.flushed += 1
+            self.replies_sent += 1
             return True
         self.queue_answer(envelope)
         return False
@@ -167,6 +173,7 @@ class Outbox:
 
     def send_now(self, envelope: bytes) -> None:
         """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
+        self.replies_sent += 1
         self.ready.append(envelope)
         self._count += 1
         self._bytes += len(envelope)
@@ -188,7 +195,9 @@ class Outbox:
             else:
                 if isinstance(item, Free):
                     self.ready.append(item)
-                elif not self._spend(item):
+                elif self._spend(item):
+                    self.replies_sent += 1
+                else:
                     return
                 self._answers.change(-1, -len(item))
             self.waiting.popleft()
@@ -278,5 +287,7 @@ class Outbox:
         if self._count >= self._granted[0] or self._bytes + len(envelope) > self._granted[1]:
             self._counters["waits_for_credit"] += 1
             return False
-        self.send_now(envelope)
+        self.ready.append(envelope)
+        self._count += 1
+        self._bytes += len(envelope)
         return True

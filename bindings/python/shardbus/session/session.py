@@ -85,6 +85,7 @@ class Session(Channel):
         self.paused = PausedTargets()
         self._goodbye: Optional[TimedGoodbye] = None
         self._giving_back = False
+        self.replies_cut = 0  # by a worker's stop: unsent, or not known to have been read
         # Of a worker: until then nobody else has its entities, should the node stand still.
         self.lease_until = math.inf
         self._hello_at = self._patience_ends = 0.0
@@ -180,15 +181,22 @@ class Session(Channel):
     def stop(self) -> None:
         """Says goodbye; every ask that is still open ends."""
         self.send(wire.envelope(Kind.GOODBYE))
+        self._cut_replies(self.outbox.unsent_replies + self._unread_replies)
         self.state = "stopped"
         for closing in self.closing:
             closing.stop()
-        if replies := sum(type(item) is bytes for item in self.outbox.waiting):
-            self.counters["replies_dropped"] += replies
-            LOG.warning("the worker stopped with %d unsent replies; give it more time", replies)
         self._asks.fail_all(self._asks.sent, UnknownOutcome, "stopped")
         self._asks.fail_all(self._asks.unsent, Stopped, "")
         self.take_back()  # the link's ledger reports the tells
+
+    @property
+    def _unread_replies(self) -> int:
+        return self.outbox.replies_sent - self._replies_read if self.state == "open" else 0
+
+    def _cut_replies(self, count: int) -> None:
+        if count and self._giving_back:
+            self.replies_cut += count
+            self.counters["replies_dropped"] += count
 
     # --- from the driver ---
 
@@ -285,6 +293,7 @@ class Session(Channel):
         self.rebuild_at = None
         self._ticked_at = self._pinged_at = self._sent_at = now
         self._pings.clear()
+        self._replies_read = self.outbox.replies_sent
         # The node was there after our HELLO left; when it spoke, nobody can tell.
         greeted = self._hello_at - HELLO_INTERVAL
         self.lease_until = greeted + self._lease if self._lease else math.inf
@@ -336,6 +345,7 @@ class Session(Channel):
         self.counters["sessions_lost"] += 1
         LOG.info("session with %s lost: %s", self.peer, why)
         self.paused.replace(())
+        self._cut_replies(self.outbox.unsent_replies)
         self.outbox.session_lost(why)
         self.handler.session_lost()
 
@@ -392,6 +402,8 @@ class Session(Channel):
 
     def _watch(self, now: float, slept: float) -> None:
         if self._lease and now - self._pinged_at >= self._lease / LEASE_PINGS:
+            self.ping(now)
+        if self._giving_back and self._unread_replies and not self._pings:
             self.ping(now)
         if slept > 2 * self._interval:
             self._warn_if_paused(now)

@@ -97,6 +97,11 @@ class TellLedger:
         self._batches: collections.OrderedDict[Batch, None] = collections.OrderedDict()
         self._current: Batch | None = None
 
+    @property
+    def lost(self) -> int:
+        """Counts the tells that were ever given up."""
+        return self._lost
+
     def accept(self) -> Batch:
         with self._lock:
             batch = self._current

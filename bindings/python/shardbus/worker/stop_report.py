@@ -7,6 +7,8 @@ import dataclasses
 from collections.abc import Iterable, Mapping
 
 from ..error_table import Stopped
+from ..session.session import Session
+from ..session.tell_ledger import TellLedger
 from .activation import Activation
 from .turn import Slot, Turn
 
@@ -20,10 +22,16 @@ class StopReport:
 
     abandoned: tuple[str, ...] = ()  # handlers and hooks that still ran, as "TYPE 'ID' METHOD"
     lost_states: Mapping[str, int] = dataclasses.field(default_factory=dict)  # in memory, by type
+    undelivered_replies: int = 0  # no node has confirmed them, so some may still have arrived
+    undelivered_tells: int = 0  # likewise
+
+    @property
+    def cut_work(self) -> bool:
+        return bool(self.abandoned or self.undelivered_replies or self.undelivered_tells)
 
     @property
     def clean(self) -> bool:
-        return not (self.abandoned or self.lost_states)
+        return not (self.cut_work or self.lost_states)
 
     def __str__(self) -> str:
         parts = []
@@ -31,6 +39,10 @@ class StopReport:
             parts.append(f"abandoned {len(self.abandoned)} running handler(s) "
                          f"({', '.join(self.abandoned[:_MAX_NAMED])}); give it more time with "
                          "stop(timeout=...), run(stop_timeout=...) or --stop-timeout")
+        if self.undelivered_replies or self.undelivered_tells:
+            parts.append(f"left {self.undelivered_replies} of its replies and "
+                         f"{self.undelivered_tells} of its tells undelivered or unconfirmed; give "
+                         "it more time, or the address of another node")
         if self.lost_states:
             counts = ", ".join(f"{count} of {name}" for name, count in self.lost_states.items())
             parts.append(f"lost in-memory states ({counts}); keep another worker running to take "
@@ -47,10 +59,22 @@ class UncleanStop(Stopped):
 class Losses:
     """Counts each loss once, however often it is seen. Only the link's thread adds to it."""
 
-    def __init__(self) -> None:
+    def __init__(self, session: Session, tells: TellLedger) -> None:
+        self._session, self._tells = session, tells
+        self._tells_lost_before: int | None = None
+        self._queued: list[tuple[int, str]] = []  # of states: position in the outbox, and type
         self.without_host: dict[str, int] = {}  # states that the node could give to nobody
         self._handlers: dict[Turn, str] = {}
         self._unsaved: set[Activation] = set()
+
+    def begin(self) -> None:
+        if self._tells_lost_before is None:
+            self._tells_lost_before = self._tells.lost
+
+    def add_if_unsent(self, slot: Slot) -> None:
+        """The entity's saved state is lost unless all that waits in the outbox now is sent."""
+        if waiting := self._session.waiting:
+            self._queued.append((self._session.flushed + waiting, slot.activation.context.type))
 
     def add(self, slot: Slot, running: Iterable[Turn]) -> None:
         """The entity ends without being handed over."""
@@ -63,4 +87,8 @@ class Losses:
     def report(self) -> StopReport:
         states = collections.Counter(one.context.type for one in self._unsaved.copy())
         states += collections.Counter(self.without_host)
-        return StopReport(tuple(sorted(self._handlers.values())), dict(states))
+        states.update(name for position, name in self._queued if position > self._session.flushed)
+        before = self._tells_lost_before
+        return StopReport(tuple(sorted(self._handlers.values())), dict(states),
+                          self._session.replies_cut,
+                          0 if before is None else self._tells.lost - before)

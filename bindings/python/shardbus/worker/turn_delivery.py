@@ -209,6 +209,9 @@ class TurnDelivery(Delivery):
         # The old node's FIN_ACK may itself be waiting for this shard to move.
         queues = turn.reason == "moved" and not session.outbox.holds_only_others(slot.number)
         reports = self._states if queues else self._reports
+        if (queues and self._protocol.leaving and outcome == DONE and data is not None
+                and not turn.durable):
+            self._protocol.losses.add_if_unsent(slot)
         if data and len(data) > session.payload_limit and turn.durable:
             data = self.parts.send_excess(number, data)
         elif (turn.state_limit and outcome == DONE and data and len(data) > INLINE_STATE_BYTES

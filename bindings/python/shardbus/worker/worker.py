@@ -257,7 +257,7 @@ class Worker(Caller):
             report = self.stop(stop_timeout)
             if hears:
                 signal.signal(signal.SIGTERM, before)
-        if hears and (report.abandoned or (fail_on_lost_state and report.lost_states)):
+        if hears and (report.cut_work or (fail_on_lost_state and report.lost_states)):
             raise SystemExit(EXIT_CODE)
 
     async def serve(self, timeout: float = 5.0, *, stop_timeout: float = STOP_PATIENCE,
@@ -283,7 +283,7 @@ class Worker(Caller):
             control.stop()
             await asyncio.shield(asyncio.wrap_future(closed))
             report = stopped.result()
-            if report.abandoned or (fail_on_lost_state and report.lost_states):
+            if report.cut_work or (fail_on_lost_state and report.lost_states):
                 error = UncleanStop(str(report))
                 error.report = report
                 raise error from None

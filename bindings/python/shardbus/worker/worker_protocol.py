@@ -83,7 +83,7 @@ class WorkerProtocol(Handler):
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self.leaving = self._node_has_all = False
-        self.losses = Losses()  # since it began to leave
+        self.losses = Losses(self.session, worker.link.queue.tells)  # since it began to leave
         self.test_time: datetime | None = None  # of a node that was started for testing
         self._arrived = 0
         self._log_drops_at = 0.0
@@ -220,6 +220,7 @@ class WorkerProtocol(Handler):
         whole backlog could outlast the node's handoff_timeout, which would lose the state.
         """
         self._left, self.leaving = left, True
+        self.losses.begin()
         window = self.session.settings.credit[0]
         oldest = sorted(arrival for mode in self._modes for arrival in mode.unfinished())
         room = window - len(oldest)

@@ -20,6 +20,7 @@ final class Host implements Role {
   volatile long progressedAt = Clock.now(); // by the latest report or part
   volatile Map<String, Long> lostStates = Map.of();
   volatile List<String> abandoned = List.of(); // by the end of the latest session
+  volatile boolean attached; // a node may be giving it turns
   private final Map<String, Object> process;
   private final long maxPauseMs;
   private volatile Link link; // null until the first session
@@ -81,6 +82,7 @@ final class Host implements Role {
   @Override
   public void opened(Link link, Session session) {
     this.link = link;
+    attached = true;
     turns = new Turns(this, link, session);
     pauses = new PauseWatch(session.welcome.pingMs(), maxPauseMs);
     if (leaving) { // its HELLO had already offered the types
@@ -125,6 +127,7 @@ final class Host implements Role {
     abandoned = turns.unfinished();
     turns.discardAll();
     turns = null;
+    attached = false;
     if (leaving) {
       left.complete(null);
     }

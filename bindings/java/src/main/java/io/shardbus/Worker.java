@@ -88,7 +88,7 @@ public final class Worker extends Caller {
   @Override
   public void close(Duration timeout) {
     long timeoutMs = Checks.millis("timeout", timeout, 0);
-    final boolean stuck = link.execute(host::leave) && !awaitHandoff(timeoutMs);
+    final boolean stuck = link.execute(host::leave) && !awaitHandoff(timeoutMs) && host.attached;
     ShardbusException undelivered = link.close(timeoutMs);
     host.handlers.pool.shutdownNow();
     String loss = host.loss.getAndSet(null);
