@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import queue
+import signal
 import socket
 
 import pytest
@@ -161,8 +162,11 @@ def test_calls_wait_for_the_first_of_two_nodes_that_drain(scene, route):
     a, b, c = (scene.node() for _ in range(3))
     _, echo = scene.connect(a, b, c, route=route)
     open_ask(a, echo)
+    a.reject = NOT_READY
     a.drain()
     echo.tell("next")
+    wait_until(lambda: b.welcomed or c.welcomed)
+    b, c = (b, c) if b.welcomed else (c, b)
     b.settle()
     b.drain(FIN_ACK, DONE)
     c.settle()
@@ -330,3 +334,41 @@ def test_a_stopping_worker_waits_for_credit_for_its_replies(scene, monkeypatch):
         a.settle()
     a.grant(1)
     assert stopped.result(PATIENCE).clean and a.replies(turn) == [1]
+
+
+@pytest.mark.parametrize("credit", [0, 100], ids=["unsent", "unread"])
+def test_a_stop_that_cuts_replies_counts_them_and_exits_with_6(scene, monkeypatch, credit):
+    monkeypatch.setattr(final_flush, "PATIENCE", 0.001)
+    a = scene.node(credit=(credit, 1 << 20))
+    a.pongs = False
+    worker = scene.worker(a)
+    for _ in range(2):
+        a.outcome(a.invoke("get"))
+    monkeypatch.setattr(worker, "start", lambda _: signal.raise_signal(signal.SIGTERM))
+    with pytest.raises(SystemExit, match="6"):
+        worker.run(stop_timeout=0.01, fail_on_lost_state=False)
+    assert worker.stop() == shardbus.StopReport(undelivered_replies=2)
+
+
+@shardbus.host("probe")
+class Saving(Probe):
+    def save(self):
+        return 1
+
+    def load(self, state):
+        pass
+
+
+def test_a_state_that_waits_behind_a_cut_reply_counts_as_lost(scene):
+    a = scene.node(credit=(0, 0))
+    a.answers_offer = False
+    worker = shardbus.Worker(a.address, [Saving]).start(PATIENCE)
+    scene.callback(worker.link.abort)
+    a.outcome(a.invoke("get"))
+    stopped = scene.later(worker.stop, PATIENCE)
+    a.wait_seen(OFFER)
+    a.deactivate(0)
+    wait_until(lambda: worker.link.session.waiting == 2)
+    a.vanish()
+    report = stopped.result(PATIENCE)
+    assert report.lost_states == {"probe": 1} and report.undelivered_replies == 1

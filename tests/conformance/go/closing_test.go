@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -61,6 +62,32 @@ func (n *scriptedNode) confirm() {
 }
 
 func (n *scriptedNode) die() { check(n.T, n.socket.Close()) }
+
+// inOrderOfHello waits until one of the nodes has input, and returns that one first.
+func inOrderOfHello(a, b *scriptedNode) (first, second *scriptedNode) {
+	poller := zmq.NewPoller()
+	poller.Add(a.socket, zmq.POLLIN)
+	poller.Add(b.socket, zmq.POLLIN)
+	ready, err := poller.Poll(time.Minute)
+	if must(err); len(ready) > 0 && ready[0].Socket == b.socket {
+		return b, a
+	}
+	return a, b
+}
+
+var notReady = []any{kindReject, 0, nil,
+	object{"code": uint16(shardbus.ErrNotReady), "retry_after_ms": 3_600_000}}
+
+// rejectUntilHelloAt plays a leaving node, which may answer before the other one.
+func (n *scriptedNode) rejectUntilHelloAt(other *scriptedNode) {
+	for first, _ := inOrderOfHello(other, n); first == n; first, _ = inOrderOfHello(other, n) {
+		parts, err := n.socket.RecvMessageBytes(0)
+		if must(err); !bytes.Equal(parts[0], n.peer) {
+			_, err = n.socket.SendMessage(parts[0], packed(notReady))
+			must(err)
+		}
+	}
+}
 
 // refusing keeps a port to itself without listening on it.
 func refusing(t *testing.T) *scriptedNode {
@@ -188,11 +215,13 @@ func TestClosingWaitsForEachOfTwoDrainingNodes(t *testing.T) {
 	tell(t, ref, "sent")
 	a.drain()
 	tell(t, ref, "held")
+	b, c = inOrderOfHello(b, c)
 	b.accept(ampleCredit)
 	b.drain()
 	b.say(kindFinAck)
 	b.say(kindFinAck) // a repeat does not count for the other node
 	b.finish()
+	a.rejectUntilHelloAt(c)
 	c.accept(ampleCredit)
 	c.hasCalls()
 	a.say(kindFinAck)
@@ -200,17 +229,18 @@ func TestClosingWaitsForEachOfTwoDrainingNodes(t *testing.T) {
 }
 
 func TestClosingPassesNodesThatAreDownOrRejectOrDie(t *testing.T) {
-	a, down, rejecting, dying, b := listen(t), refusing(t), listen(t), listen(t), listen(t)
-	client, ref := clientOf(t, ampleCredit, a, down, rejecting, dying, b)
+	a, rejecting, dying := listen(t), listen(t), listen(t)
+	client, ref := clientOf(t, ampleCredit, a, refusing(t), rejecting, dying)
 	tell(t, ref, "sent")
 	a.drain()
+	rejecting, dying = inOrderOfHello(rejecting, dying)
 	rejecting.next(kindHello)
-	rejecting.send([]any{kindReject, 0, nil,
-		object{"code": uint16(shardbus.ErrNotReady), "retry_after_ms": 3_600_000}})
+	rejecting.send(notReady)
 	dying.accept(ampleCredit)
 	dying.hasCalls()
 	dying.die()
-	b.accept(ampleCredit)
+	a.rejectUntilHelloAt(rejecting)
+	rejecting.accept(ampleCredit)
 	a.say(kindFinAck)
 	check(t, client.Flush(patience(t)))
 }
@@ -282,15 +312,9 @@ func workerOf(t *testing.T) (w *shardbus.Worker, a, b *scriptedNode, done chan (
 	a, b = listen(t), listen(t)
 	config := shardbus.Config{Addresses: []string{a.address, b.address}}
 	accepted := later(func() error {
-		poller := zmq.NewPoller()
-		poller.Add(a.socket, zmq.POLLIN)
-		poller.Add(b.socket, zmq.POLLIN)
-		ready, err := poller.Poll(time.Minute)
-		if len(ready) > 0 && ready[0].Socket == b.socket { // a worker starts at a random address
-			a, b = b, a
-		}
+		a, b = inOrderOfHello(a, b) // a worker starts at a random address
 		a.accept(ampleCredit)
-		return err
+		return nil
 	})
 	w, err := shardbus.StartWorker(patience(t), config, hosted)
 	check(t, err)
@@ -362,7 +386,6 @@ func TestClosingWorkerThatStopsReconnectsForItsUnsentTells(t *testing.T) {
 	a.say(kindFinAck)
 	b.next(kindTell)
 	b.confirm()
-	b.runsATurn()
-	b.say(kindGoodbye)
+	same(t, fmt.Sprint(b.hello["types"]), "[]")
 	check(t, <-stopped)
 }

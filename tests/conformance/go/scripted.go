@@ -30,6 +30,14 @@ func gate(name string) chan struct{} {
 	return opened.(chan struct{})
 }
 
+func tellLater(ctx context.Context, to shardbus.Ref, s step) {
+	<-gate(s.Name)
+	if err := to.Tell(ctx, s.Method, nil); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+	write(object{"event": "told", "name": s.Name})
+}
+
 func scriptedTypes(prefix string, given deployment) (types []shardbus.Hosted) {
 	for persistence, suffix := range []string{"_none", "_state", "_events"} {
 		t := &shardbus.Type[state]{Name: prefix + suffix, Shards: 4,
@@ -109,6 +117,9 @@ func (s step) perform(ctx context.Context, e entity) (any, error) {
 		return nil, e.SetReminder(timer)
 	case "tell":
 		return nil, e.Ref(s.Type, s.ID).Tell(ctx, s.Method, s.Steps)
+	case "tell_later":
+		go tellLater(ctx, e.Ref(s.Type, s.ID), s)
+		return nil, nil
 	case "ask":
 		if s.Ms > 0 {
 			var cancel func()

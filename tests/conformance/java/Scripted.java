@@ -138,7 +138,19 @@ final class Scripted {
       case "timer" -> context.setTimer(step.name(), step.delay(), "run", step.steps());
       case "reminder" -> context.setReminder(step.name(), step.delay(), "run", step.steps());
       case "tell" -> context.entity(step.type(), step.id()).tell(step.method(), step.steps());
+      case "tell_later" -> new Thread(() -> tellLater(context, step)).start();
       default -> throw new IllegalArgumentException("unknown step " + step.action());
+    }
+  }
+
+  private static void tellLater(Context context, Step step) {
+    try {
+      gate(step.name()).await();
+      context.entity(step.type(), step.id()).tell(step.method(), null);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } finally {
+      announce("told", step.name());
     }
   }
 

@@ -1,6 +1,7 @@
 """The conformance runner of the Python package."""
 
 import asyncio
+import dataclasses
 import json
 import os
 import sys
@@ -155,7 +156,10 @@ async def host(command, timeout):
 
 
 async def stop(command, timeout):
-    await asyncio.to_thread(WORKERS.pop(command["worker"]).stop, timeout or 30)
+    exact = command.get("deadline_ms", 0) / 1000
+    report = await asyncio.to_thread(WORKERS.pop(command["worker"]).stop, exact or timeout or 30)
+    if exact and not dataclasses.replace(report, lost_states={}).clean:
+        raise shardbus.UncleanStop(str(report))
 
 
 ACTIONS = {action.__name__: action

@@ -1,6 +1,7 @@
 """The scripted types of the conformance suite."""
 
 import asyncio
+import threading
 from concurrent.futures import Future
 
 import shardbus
@@ -20,6 +21,14 @@ async def _wait(name):
     except asyncio.CancelledError:
         write({"event": "signalled", "name": name})
         raise
+
+
+def _tell_later(name, to, method):
+    gate(name).result()
+    try:
+        to.tell(method)
+    finally:
+        write({"event": "told", "name": name})
 
 
 class Scripted:
@@ -80,6 +89,9 @@ class Scripted:
             getattr(ctx, f"set_{do}")(name, step["ms"] / 1000, "run", steps)
         elif do == "tell":
             ctx.entity(step["type"], step["id"]).tell(step["method"], steps)
+        elif do == "tell_later":
+            later = (name, ctx.entity(step["type"], step["id"]), step["method"])
+            threading.Thread(target=_tell_later, args=later, daemon=True).start()
         elif do == "ask":
             to = ctx.entity(step["type"], step["id"])
             asks = (to.ask_async(step["method"], steps, 600) for _ in range(step["count"]))

@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { test, type TestContext } from "node:test";
 import { encode } from "@msgpack/msgpack";
 import { Client, type Context, defineEntity, Worker } from "shardbus";
-import { Kind, OLD_FEATURES, PATIENT, ScriptedNode } from "./scripted-node.js";
+import { Kind, OLD_FEATURES, PATIENT, type Peer, ScriptedNode, until } from "./scripted-node.js";
 
 const NOT_READY = 21;
 const REJECT = [Kind.reject, 0, null, { code: NOT_READY, retry_after_ms: PATIENT.timeoutMs }];
@@ -24,6 +24,14 @@ function finish(t: TestContext, end: () => Promise<void>): void {
     t.mock.timers.reset();
     syncBuiltinESMExports();
     await end().catch(() => undefined); // most tests leave the handshake unfinished
+  });
+}
+
+/** Takes the next connection at any node but the first, which is leaving and rejects it. */
+function nextPeer([leaving, ...others]: ScriptedNode[]): Promise<Peer> {
+  return until(() => {
+    leaving!.arrived.shift()?.send(REJECT);
+    return others.find(({ arrived }) => arrived.length)?.arrived.shift();
   });
 }
 
@@ -108,8 +116,8 @@ for (const [what, ending] of [["drains", [Kind.drain, Kind.finAck]],
     const long = entity.ask("long", null, PATIENT);
     await drain();
     const told = entity.tell("later");
-    (await nodes[1]!.accept()).send(...ending);
-    const third = await nodes[2]!.accept();
+    (await nextPeer(nodes)).welcome().send(...ending);
+    const third = (await nextPeer(nodes)).welcome();
     assert.deepEqual(await third.calls(), []);
     old.send(Kind.finAck);
     old.reply(await old.take(Kind.ask), 1);
@@ -122,8 +130,9 @@ await test("addresses that are down or reject are passed without a pause", async
   nodes[1]!.socket.close();
   freezeTimers(t);
   await drain();
-  (await nodes[2]!.next()).send(REJECT);
-  await nodes[3]!.next();
+  const rejecting = await nextPeer(nodes);
+  rejecting.send(REJECT);
+  assert.notEqual((await nextPeer(nodes)).node, rejecting.node);
 });
 
 await test("the leaving node's time to retry does not delay the other addresses", async (t) => {

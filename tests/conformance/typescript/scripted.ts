@@ -63,6 +63,10 @@ function perform(self: Self, step: Step): unknown {
     case "timer": return self.setTimer(name, schedule);
     case "reminder": return self.setReminder(name, schedule);
     case "tell": return self.entity(type, id).tell(method, steps);
+    case "tell_later": return void gate(name).opened.then(() => {
+      self.entity(type, id).tell(method, null, { timeoutMs: 600_000 }).catch(console.error);
+      write({ event: "told", name });
+    });
     case "ask": return Promise.all(Array.from({ length: step.count }, () =>
       self.entity(type, id).ask(method, steps, { timeoutMs: 600_000 }))).then(([reply]) => reply);
     default: throw new Error(`unknown step ${step.do}`);

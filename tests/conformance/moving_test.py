@@ -1,0 +1,208 @@
+"""The corners of a change of nodes (lib/wire/CLOSE.md), in each package against mock nodes."""
+
+import contextlib
+import socket
+
+import msgpack
+import pytest
+import zmq
+from mock_node import (ACTIVATE, CANCEL, COMPLETED, DEACTIVATE, INVOKE, OFFER, PATIENCE_MS,
+                       MockNode)
+from raw_peer import ASK, DONE, FIN_ACK, GOODBYE, PING, PONG, REJECT, REPLY, TELL
+from recorder import LONG, Target
+from runners import LANGUAGES, PATIENCE, embeds_node
+from scripts import step, unique
+from tap import HEADERS
+
+MOVED, METHOD = 0, 5
+NOT_READY = [REJECT, 0, None, {"code": 21, "retry_after_ms": 3_600_000}]
+NOTE = {"type": "other", "id": "x", "method": "note", "steps": []}
+
+
+class Scene(contextlib.ExitStack):
+    """A client or worker starts at `old`, which is the only node that listens until then."""
+
+    def __init__(self, runner):
+        super().__init__()
+        self.runner, self.label = runner, unique()
+        self.old, self.new = self.node().listen(), self.node()
+        self.addresses = [self.old.address, self.new.address]
+
+    def node(self):
+        return self.enter_context(MockNode())
+
+    def _open(self, do, credit, **fields):
+        opened = self.runner.start(do, addresses=self.addresses, **LONG, **fields)
+        self.old.accept(credit)
+        assert opened.result(PATIENCE) == {}
+        self.new.listen()
+
+    def connect(self):
+        self._open("connect", 1000, client=self.label)
+        self.callback(self.runner.start, "close", client=self.label, timeout_ms=1)
+        return Target(self.runner, self.label)
+
+    def host(self, credit=1000):
+        self._open("host", credit, worker=self.label, scripted="t")
+        self.callback(self.stop, 1)
+
+    def stop(self, deadline_ms=600_000):
+        return self.runner.start("stop", worker=self.label, deadline_ms=deadline_ms)
+
+    def leave_work(self, node, type_name):
+        """Runs a handler. Returns a function that lets its background work send a tell."""
+        gate = unique()
+        if type_name != "t_none":
+            node.turn(ACTIVATE, type_name, 1, msgpack.packb([0, 0, 0, None, []]))
+        node.turn(*run(type_name, 1, step("tell_later", gate, **NOTE)))
+
+        def tell():
+            self.runner.call("open", name=gate)
+            self.runner.take_event(event="told", name=gate)
+
+        return tell
+
+
+def run(type_name, activation, *steps, port=None):
+    return INVOKE, type_name, activation, False, [[port, "run", 0, None, msgpack.packb(steps)]]
+
+
+@pytest.fixture(params=[name for name in LANGUAGES if not embeds_node(name)])
+def scene(runners, request):
+    with Scene(runners[request.param]) as made:
+        yield made
+
+
+@pytest.mark.parametrize("role", ["connect", pytest.param("host", marks=pytest.mark.full)])
+def test_silent_addresses_are_passed_and_only_one_node_gets_a_hello(scene, role):
+    # A second for each would exceed the patience.
+    silent, other = [scene.enter_context(socket.socket()) for _ in range(70)], scene.node()
+    for one in silent:
+        one.bind(("127.0.0.1", 0))
+    scene.addresses[1:1] = [*(f"127.0.0.1:{one.getsockname()[1]}" for one in silent), other.address]
+    getattr(scene, role)()
+    for one in (*silent[1:], other):
+        one.listen()
+    scene.old.drain(FIN_ACK)
+    ready, _, _ = zmq.select([scene.new.socket, other.socket], [], [], PATIENCE_MS / 1000)
+    assert len(ready) == 1
+    chosen, spared = (other, scene.new) if other.socket in ready else (scene.new, other)
+    chosen.accept()
+    assert not chosen.has(GOODBYE) and not spared.socket.poll(0)
+
+
+def test_the_pause_that_a_leaving_node_advises_does_not_delay_a_move(scene):
+    scene.connect()
+    scene.old.drain(FIN_ACK)
+    for node in (scene.new, scene.old):
+        node.hello()
+        node.say(NOT_READY)
+    scene.new.accept()
+
+
+def test_a_goodbye_in_place_of_the_confirmation_frees_new_calls(scene):
+    target = scene.connect()
+    scene.old.drain()
+    scene.new.accept()
+    target.start("ask", "get")
+    scene.old.say(GOODBYE)
+    scene.new.take(ASK)
+
+
+@pytest.mark.parametrize("moved_first", [False, True])
+def test_background_work_of_a_durable_entity_tells_through_the_next_node(scene, moved_first):
+    scene.host(credit=0)
+    tell = scene.leave_work(scene.old, "t_state")
+    scene.old.turn(DEACTIVATE, "t_state", 1, MOVED)
+    if not moved_first:
+        tell()
+    scene.old.drain(FIN_ACK, DONE)
+    scene.new.accept()
+    if moved_first:
+        assert not scene.new.has(TELL)
+        tell()
+    assert "$act" not in (scene.new.take(TELL)[HEADERS] or {})
+
+
+@pytest.mark.parametrize("end", ["discarded", "crashed"])
+def test_a_tell_that_may_show_an_uncommitted_change_does_not_move(scene, end):
+    scene.host(credit=0)
+    scene.leave_work(scene.old, "t_state")()
+    if end == "discarded":
+        scene.old.say([CANCEL, 0, None, 1, True])
+        scene.old.drain(FIN_ACK, DONE)
+    else:
+        scene.old.close()
+    scene.new.accept()
+    assert not scene.new.has(TELL)
+
+
+def test_a_call_that_awaits_the_confirmation_delays_only_its_own_entity(scene):
+    """The old node may be waiting for the very shard that the next one is moving."""
+    scene.host()
+    scene.old.turn(*run("t_none", 1, step("tell", **NOTE)))
+    scene.old.take(TELL)
+    scene.old.drain()
+    scene.new.accept()
+    scene.leave_work(scene.new, "t_state")()
+    scene.new.start(DEACTIVATE, "t_state", 1, MOVED)
+    scene.new.turn(*run("t_none", 2, port=[1, 1]))
+    scene.new.take(REPLY)
+    scene.new.turn(DEACTIVATE, "t_none", 2, MOVED)
+    assert not scene.new.has(TELL) and not scene.new.has(COMPLETED)
+    scene.old.say(FIN_ACK)
+    scene.new.take(TELL)
+    scene.new.take(COMPLETED)
+
+
+def stop_with_a_tell(scene, credit):
+    """Returns the future of a stop that the node has answered with DRAIN."""
+    scene.host(credit)
+    tell = scene.leave_work(scene.old, "t_none")
+    scene.old.turn(DEACTIVATE, "t_none", 1, MOVED)
+    tell()
+    if credit:
+        scene.old.take(TELL)
+    stopped = scene.stop()
+    scene.old.take(OFFER)
+    scene.old.drain()
+    return stopped
+
+
+def test_a_worker_that_stops_with_its_node_offers_the_next_one_no_types(scene):
+    stopped = stop_with_a_tell(scene, credit=0)
+    hello = scene.new.accept()
+    assert not hello.get("types")
+    if hello["role"] == "worker":
+        scene.new.take(OFFER)
+        scene.new.say(GOODBYE)
+    scene.old.say(FIN_ACK, DONE)
+    assert scene.new.take(TELL)[METHOD] == "note"
+    while scene.new.take(PING, GOODBYE)[0] == PING:
+        scene.new.say(PONG)
+    assert stopped.result(PATIENCE) == {}
+
+
+def test_a_stop_reports_the_tells_that_a_dying_node_has_not_confirmed(scene):
+    stopped = stop_with_a_tell(scene, credit=1000)
+    scene.old.close()
+    assert stopped.result(PATIENCE).get("error") in ("undelivered", "unknown_outcome", "stopped")
+
+
+@pytest.mark.full
+def test_a_stop_reports_the_tells_that_its_deadline_cuts(scene):
+    scene.host(credit=0)
+    tell = scene.leave_work(scene.old, "t_none")
+    scene.old.turn(DEACTIVATE, "t_none", 1, MOVED)
+    tell()
+    scene.old.drain(FIN_ACK, DONE)
+    scene.old.take(GOODBYE)
+    assert scene.stop(1).result(PATIENCE).get("error") not in (None, "runner")
+
+
+def test_a_stop_that_only_cuts_the_search_for_a_node_is_clean(scene):
+    scene.host()
+    scene.old.drain(FIN_ACK, DONE)
+    scene.old.take(GOODBYE)
+    scene.new.hello()
+    assert scene.stop(50).result(PATIENCE) == {}
