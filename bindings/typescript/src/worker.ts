@@ -180,7 +180,9 @@ export class Worker implements AsyncDisposable {
     this.#calls.stop();
     await Promise.all([host.answers.sent(), this.#calls.sent()]);
     session.ping(() => {
-      if (!session.drained) session.leave(new ClosedError());
+      if (session.drained) return;
+      this.#calls.acknowledged(session); // this PONG may precede the one that the tells await
+      session.leave(new ClosedError());
     });
   }
 
