@@ -50,9 +50,8 @@ final class Dialer {
   Target next() {
     if (targets.isEmpty()) {
       int untried = addresses.size() - 1 - tried % addresses.size(); // but for the drained one
-      Address address = moving && untried > 1
-          ? Race.winner(addresses.subList(0, untried), Dialer::answers) : addresses.get(0);
-      addresses.remove(address);
+      Address address = addresses.remove(
+          moving && untried > 1 ? Race.winner(addresses.subList(0, untried), Dialer::answers) : 0);
       addresses.add(address);
       chosenHost = null;
       tried++;
@@ -65,7 +64,11 @@ final class Dialer {
         note(new ShardbusException(ErrorCode.UNREACHABLE, address + ": " + e.getMessage(), e));
       }
     }
-    return moving && !targets.isEmpty() ? takeAnswering() : targets.poll();
+    return moving && hasSeveralRecords() ? takeAnswering() : targets.poll();
+  }
+
+  private boolean hasSeveralRecords() {
+    return !targets.isEmpty() && !targets.getFirst().host().equals(targets.getLast().host());
   }
 
   // A record keeps its turn until each key has been tried.
@@ -80,7 +83,7 @@ final class Dialer {
   }
 
   private static InetAddress firstToAnswer(Address address, List<InetAddress> hosts) {
-    return Race.winner(hosts, host -> answers(address, host));
+    return hosts.get(hosts.size() == 1 ? 0 : Race.winner(hosts, host -> answers(address, host)));
   }
 
   private static boolean answers(Address address) {

@@ -1,6 +1,6 @@
 package io.shardbus;
 
-import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -8,35 +8,37 @@ import java.util.function.Predicate;
 
 /** Runs a blocking probe on several candidates at once, so that a silent one delays no other. */
 final class Race {
-  private record Result<T>(T candidate, boolean answered) {}
+  private record Result(int index, boolean answered) {}
 
   private Race() {}
 
-  /** Returns the first that answers, or else the last to fail, without waiting for that one. */
-  static <T> T winner(List<T> candidates, Predicate<T> answers) {
-    BlockingQueue<Result<T>> results = new LinkedBlockingQueue<>();
-    List<T> pending = new ArrayList<>(candidates);
-    if (pending.size() > 1) {
-      candidates.forEach(each -> Threads.daemon("shardbus-probe", () -> {
+  /** Returns the index of the first that answers, or else of the one that has not failed yet. */
+  static <T> int winner(List<T> candidates, Predicate<T> answers) {
+    BlockingQueue<Result> results = new LinkedBlockingQueue<>();
+    BitSet pending = new BitSet();
+    for (T each : candidates) {
+      int index = pending.length();
+      pending.set(index);
+      Threads.daemon("shardbus-probe", () -> {
         boolean answered = false;
         try {
           answered = answers.test(each);
         } finally {
-          results.add(new Result<>(each, answered));
+          results.add(new Result(index, answered));
         }
-      }).start());
+      }).start();
     }
     try {
-      while (pending.size() > 1) {
-        Result<T> result = results.take();
+      while (pending.cardinality() > 1) {
+        Result result = results.take();
         if (result.answered()) {
-          return result.candidate();
+          return result.index();
         }
-        pending.remove(result.candidate());
+        pending.clear(result.index());
       }
     } catch (InterruptedException closed) {
       Thread.currentThread().interrupt();
     }
-    return pending.get(0);
+    return pending.nextSetBit(0);
   }
 }
