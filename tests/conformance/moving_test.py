@@ -6,8 +6,7 @@ import socket
 import msgpack
 import pytest
 import zmq
-from mock_node import (ACTIVATE, CANCEL, COMPLETED, DEACTIVATE, INVOKE, OFFER, PATIENCE_MS,
-                       MockNode)
+from mock_node import ACTIVATE, CANCEL, COMPLETED, DEACTIVATE, INVOKE, OFFER, PATIENCE_MS, MockNode
 from raw_peer import ASK, DONE, FIN_ACK, GOODBYE, PING, PONG, REJECT, REPLY, TELL
 from recorder import LONG, Target
 from runners import LANGUAGES, PATIENCE, embeds_node
