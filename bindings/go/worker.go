@@ -65,6 +65,9 @@ func (w *Worker) Stop(ctx context.Context) error {
 	if lost == nil { // the flush may have needed another node
 		lost = w.handOff(ctx)
 	}
+	if err == nil { // and goroutines may have told more meanwhile
+		err = w.peer.flush(ctx)
+	}
 	if err = w.peer.close(err); lost != nil {
 		err = lost
 	}
