@@ -30,6 +30,7 @@ class Outbox:
         self.tells = SentTells()
         self.epoch = 0  # changes when a session begins or ends
         self.flushed = 0  # messages that left the queue, ever
+        self.replies_sent = 0  # ever
         self.tell_bytes = 0  # payloads of those that wait
         # Correlations of asks, tells as Call, answers of a worker as bytes.
         self.waiting: collections.deque[int | Call | bytes] = collections.deque()
@@ -44,10 +45,17 @@ class Outbox:
         self._granted = (0, 0)
         self._count = self._bytes = 0  # spent
 
+    @property
+    def unsent_replies(self) -> int:
+        return sum(type(item) is bytes for item in self.waiting)
+
     def session_opened(self, credit: tuple[int, int]) -> None:
         self.epoch += 1
         self._granted, self._count, self._bytes = credit, 0, 0
         self.ready.clear()
+        if self.holds_calls:
+            self.waiting = collections.deque(
+                sorted(self.waiting, key=lambda item: type(item) is not bytes))
 
     def session_lost(self, why: str) -> None:
         """What was sent and has no answer may have happened; calls that were not sent stay."""
@@ -139,12 +147,25 @@ class Outbox:
         return payload_bytes
 
     def add_answer(self, envelope: bytes) -> bool:
-        """Sends it if it is next and has credit. False: it was queued."""
-        if not self.waiting and type(envelope) is bytes and self._spend(envelope):
+        """Sends it if it has credit and need not wait for calls. False: it was queued."""
+        if ((not self.waiting or self.holds_calls) and type(envelope) is bytes
+                and self._spend(envelope)):
             self.flushed += 1
+            self.replies_sent += 1
             return True
         self.queue_answer(envelope)
         return False
+
+    def holds_only_others(self, activation: int) -> bool:
+        """True if calls await a FIN_ACK, and nothing that waits can be from this activation."""
+        def may_be_own(item: int | Call | bytes) -> bool:
+            call = self.asks.unsent.get(item) if isinstance(item, int) else item
+            if not isinstance(call, Call):
+                return type(call) is bytes
+            return call.origin is None or (call.origin.epoch == self.epoch
+                                           and (call.headers or {}).get("$act") == activation)
+
+        return self.holds_calls and not any(map(may_be_own, self.waiting))
 
     def queue_answer(self, envelope: bytes) -> None:
         self.waiting.append(envelope)
@@ -152,6 +173,7 @@ class Outbox:
 
     def send_now(self, envelope: bytes) -> None:
         """Overdraws the credit if necessary: a durable turn's report must not overtake it."""
+        self.replies_sent += 1
         self.ready.append(envelope)
         self._count += 1
         self._bytes += len(envelope)
@@ -173,7 +195,9 @@ class Outbox:
             else:
                 if isinstance(item, Free):
                     self.ready.append(item)
-                elif not self._spend(item):
+                elif self._spend(item):
+                    self.replies_sent += 1
+                else:
                     return
                 self._answers.change(-1, -len(item))
             self.waiting.popleft()
@@ -228,7 +252,8 @@ class Outbox:
         (name, entity_id, method, payload, deadline, _, headers, generation, repeats, origin,
          handle, batch) = call
         if origin and origin.epoch != self.epoch:  # its number may now be another entity's
-            headers = {key: item for key, item in (headers or {}).items() if key != "$act"} or None
+            headers = {key: item for key, item in (headers or {}).items()
+                       if key not in ("$act", "$chain")} or None
         left = 0  # no limit
         if number and deadline is not None:
             left = int(max(0, min((deadline - now) * 1000, wire.TIME_LEFT_MS))) or -1
@@ -237,7 +262,7 @@ class Outbox:
             error = Cancelled()
         elif repeats and not welcome.lifecycle:
             error = cannot_deduplicate(f"node {self._peer()}")
-        elif origin and origin.epoch != self.epoch and origin.durable:
+        elif origin and origin.epoch != self.epoch and origin.durable and not origin.handed_off():
             error = StaleOwner(  # it may reveal changes that were never committed
                 f"a message to {name} was not sent, because its durable sender ended with the "
                 "previous session; send it again from the new object")
@@ -262,5 +287,7 @@ class Outbox:
         if self._count >= self._granted[0] or self._bytes + len(envelope) > self._granted[1]:
             self._counters["waits_for_credit"] += 1
             return False
-        self.send_now(envelope)
+        self.ready.append(envelope)
+        self._count += 1
+        self._bytes += len(envelope)
         return True

@@ -83,7 +83,7 @@ class WorkerProtocol(Handler):
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self.leaving = self._node_has_all = False
-        self.losses = Losses()  # since it began to leave
+        self.losses = Losses(self.session, worker.link.queue.tells)  # since it began to leave
         self.test_time: datetime | None = None  # of a node that was started for testing
         self._arrived = 0
         self._log_drops_at = 0.0
@@ -170,10 +170,14 @@ class WorkerProtocol(Handler):
 
     # --- from entities ---
 
+    def continues(self, epoch: int) -> bool:
+        """True unless the session `epoch` or a later one was lost. Any thread may ask."""
+        return self._answers_from <= epoch <= self.epoch
+
     def post_answer(self, envelope: bytes, epoch: int | None) -> None:
         """Sends a reply or error, unless the session `epoch` or a later one was lost."""
         def send() -> None:
-            if epoch is not None and self._answers_from <= epoch <= self.epoch:
+            if epoch is not None and self.continues(epoch):
                 self.session.answer(envelope, clock.now())
             else:
                 self.answers_dropped(1)
@@ -216,6 +220,7 @@ class WorkerProtocol(Handler):
         whole backlog could outlast the node's handoff_timeout, which would lose the state.
         """
         self._left, self.leaving = left, True
+        self.losses.begin()
         window = self.session.settings.credit[0]
         oldest = sorted(arrival for mode in self._modes for arrival in mode.unfinished())
         room = window - len(oldest)
