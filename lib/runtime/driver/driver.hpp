@@ -84,7 +84,7 @@ class Driver {
     Time busy_due{};
     Time strict_until{};
     std::vector<std::string> only_here;
-    bool joining = false;
+    std::optional<bool> joining;
     bool leave_begun = false;
     bool peer_leaves = false;
     Standing standing;

@@ -266,8 +266,10 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   config.memory_full = &memory_.full();
   if (options_.testing.enabled) config.test = &test_;
   access_.configure(config);
-  return std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
-                                     pool_.get());
+  auto plane = std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
+                                           pool_.get());
+  plane->cluster().set_joining(true);  // a call can come before the driver's first step
+  return plane;
 }
 
 // A new incarnation: entities, sessions and asks of the old one end here.
