@@ -69,8 +69,11 @@ void SessionCloser::request_barrier() {
 // The barrier comes last, so that the watches which it wakes are answered before FIN_ACK.
 void SessionCloser::tick() {
   if (sessions_.closing().empty()) return;
+  // The calls that a lost link had not sent take a new route, which no fence has followed.
+  const bool rerouted = std::exchange(put_backs_, held_.put_backs()) != held_.put_backs();
   for (const auto& [number, session] : sessions_.closing()) {
     core::LeavingEnd& end = session->closing;
+    if (rerouted && end.step() == CloseStep::fin) session->barrier = 0;
     if (end.step() == CloseStep::fin && session->barrier != 0 &&
         barrier_.passed(session->barrier)) {
       end.confirm();

@@ -36,7 +36,8 @@ class SessionCloser {
   const HeldQueues& held_;
   WatchHub& watchers_;
   DeliveryBarrier barrier_;
-  bool put_off_ = false;  // a session within the scope has had no DRAIN yet
+  std::uint64_t put_backs_ = 0;  // as last seen
+  bool put_off_ = false;         // a session within the scope has had no DRAIN yet
 };
 
 }  // namespace shardbus::runtime

@@ -62,6 +62,7 @@ void HeldQueues::put_back(const std::vector<std::string>& unsent) {
   std::vector<HeldMessage> refused;
   const Time until = context_.now + context_.config.held_wait;
   context_.rare.hit_if(!unsent.empty(), Mark::unsent_put_back);
+  if (!unsent.empty()) ++put_backs_;
   for (const std::string& envelope : unsent) {
     const wire::Message message = wire::own_envelope(envelope).message;
     Type* type = shards_.find_type(message.type);

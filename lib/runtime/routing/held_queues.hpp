@@ -24,6 +24,8 @@ class HeldQueues {
 
   void took_out(const HeldMessage& held);
   void put_back(const std::vector<std::string>& unsent);
+  // How often that has found messages.
+  [[nodiscard]] std::uint64_t put_backs() const { return put_backs_; }
   void on_new_type(Type& type);
   // The catalog has changed its number of shards.
   void reshard(Type& type);
@@ -54,6 +56,7 @@ class HeldQueues {
   AskTable& asks_;
   std::map<std::string, HeldMessages, std::less<>> unknown_;  // no such type yet
   std::size_t held_total_ = 0;
+  std::uint64_t put_backs_ = 0;
   std::size_t held_bytes_ = 0;
 };
 
