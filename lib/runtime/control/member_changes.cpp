@@ -101,7 +101,9 @@ membership::Wishes MemberChanges::wishes() {
     const bool done = member.state == MemberState::leaving && allocator_.core().drained(key);
     if (done) insert(result.drained, key);
     const Digest* const heard = directory_.digest_of(key);
-    if (heard != nullptr && heard->stop != StopStage::none) insert(result.closing, key);
+    // A new coordinator may not have heard the declaration yet.
+    if (heard == nullptr ? key != context_.self : heard->stop != StopStage::none)
+      insert(result.closing, key);
   }
   result.joiners = desk_.joiners();
   result.confirmed = strict_.confirmed();
