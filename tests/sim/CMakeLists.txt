@@ -85,6 +85,16 @@ shardbus_seeds(survivor_unknown --durable --splits --seed 5184 --seeds 1)
 # In this one a node is removed during its stop, and its next owners have died.
 shardbus_seeds(removed_while_stopping --seed 101371458 --seeds 1)
 
+# In these a node has left, and its tells wait for a strict type's lease or for that of the store.
+shardbus_seeds(left_without_majority --overload --seed 686875388 --seeds 1)
+shardbus_seeds(left_without_lease --versions --seed 751459426 --seeds 1)
+
+# In this one a new coordinator has not heard a leaver's declaration yet.
+shardbus_seeds(leaver_unheard --downing lease-majority --seed 493227765 --seeds 1)
+
+# In this one an owner dies between a client's FIN and FIN_ACK, while its calls are still unsent.
+shardbus_seeds(rerouted_before_fin_ack --splits --seed 477826524 --seeds 1)
+
 # In these an older worker changes nodes while the canary is away, which is no rollback.
 shardbus_seeds(canary_behind_leave --versions --seed 14771555692 --seeds 1)
 shardbus_seeds(canary_behind_spread --versions --seed 14771555834 --seeds 1)

@@ -375,7 +375,10 @@ std::string World::unsettled() const {
   const AllocationTable* table = nullptr;
   for (const Node& node : nodes_) {
     if (!node.awake()) return node.name + " is not running";
-    if (node.leaving) return node.name + " is leaving";
+    if (node.leaving)
+      return node.name + " stops, and waits for " + std::string(node.stop.waits_for());
+  }
+  for (const Node& node : nodes_) {
     const MemberSet& mine = node.control().members();
     if (mine.members.size() != nodes_.size()) return node.name + " sees " + to_text(mine);
     if (!mine.counted) return node.name + " has an uncounted set " + to_text(mine);

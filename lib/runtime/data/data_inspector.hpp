@@ -39,7 +39,7 @@ class DataInspector {
   }
   // See owed_messages. The count includes the tells that have found no owner.
   [[nodiscard]] bool owes(Time began) const {
-    return owes_messages(parts_.entities.table, began, parts_.context.now);
+    return owes_messages(parts_.entities.table, began, parts_.context.now, parts_.standing.left);
   }
   [[nodiscard]] std::uint64_t owed(Time began) const {
     return owed_messages(parts_.entities.table, began, parts_.context.now) + parts_.held.tells();

@@ -191,7 +191,8 @@ DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
   const DurableShard& durable = table_.shard(shard);
   if (const std::string& failure = link_.failure(durable.database); !failure.empty())
     return {failure, true};
-  if (!durable.refusal.empty()) return {durable.refusal, durable.acquire_at > context_.now};
+  if (!durable.refusal.empty())
+    return {durable.refusal, durable.acquire_at > context_.now, durable.holder.key != 0};
   return {"the store has not granted the shard's lease yet"};
 }
 

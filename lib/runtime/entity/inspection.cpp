@@ -28,9 +28,14 @@ std::uint64_t owed_messages(const EntityTable& table, Time began, Time now) {
   return count;
 }
 
-bool owes_messages(const EntityTable& table, Time began, Time now) {
+bool owes_messages(const EntityTable& table, Time began, Time now, bool left) {
+  const auto lacks_lease = [&table](EntityShard& shard) {
+    return shard.pause == Pause::no_lease ||
+           (shard.pause == Pause::no_store && table.durable()->obstacle(shard).leased_elsewhere);
+  };
   return std::ranges::any_of(table.works(), [&](const std::unique_ptr<Work>& work) {
-    return count_owed(*work, began, now, 1) > 0 && !work->lacks_host();
+    return count_owed(*work, began, now, 1) > 0 && !work->lacks_host() &&
+           !(left && lacks_lease(*work->shard));
   });
 }
 

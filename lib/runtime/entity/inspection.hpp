@@ -23,8 +23,8 @@ std::vector<TypeStats> stats_by_type(EntityTable& table);
 // The queued and running messages that a leave has to finish: all tells, and the asks from before
 // it `began` whose callers still wait. Timers, reminders and outbox messages are not among them.
 std::uint64_t owed_messages(const EntityTable& table, Time began, Time now);
-// Whether any of them has a host.
-bool owes_messages(const EntityTable& table, Time began, Time now);
+// Whether any of them has a host. A node that has `left` cannot count on a lease that it lacks.
+bool owes_messages(const EntityTable& table, Time began, Time now, bool left);
 struct EntityActivity {
   bool active = false;
   std::uint64_t queued = 0;   // messages
