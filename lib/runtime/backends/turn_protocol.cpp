@@ -91,11 +91,26 @@ void TurnProtocol::cancel(const Cell& cell, bool discard) {
   std::string envelope;
   wire::encode(envelope, wire::Cancel{activation->number, discard});
   sessions_.send_state(activation->worker->session, envelope);
-  if (!discard || activation->shard->kind.durable == nullptr) return;
   // A message from outside its turns may be crossing the cancel.
+  if (discard && activation->shard->kind.durable != nullptr) note_discarded(activation->number);
+}
+
+void TurnProtocol::note_discarded(std::uint64_t activation) {
   constexpr std::size_t kDiscardedMax = std::size_t{1} << 18;
   if (discarded_.size() == kDiscardedMax) discarded_.erase(discarded_.begin());
-  discarded_.insert(activation->number);
+  discarded_.insert(activation);
+}
+
+// Its background work may go on, and send what it knows of the state.
+void TurnProtocol::await_last_commit(Worker& worker, std::uint64_t activation, EntityShard& shard) {
+  const core::Barrier commit = shard.output.queue.last_write();
+  if (commit == 0 || !committing_.emplace(activation, &shard).second) return;
+  ++worker.committing;
+  shard.output.queue.hold(commit, Send([this, session = worker.session, activation](bool done) {
+                            committing_.erase(activation);
+                            if (!done) note_discarded(activation);
+                            if (Worker* const host = workers_.find(session)) --host->committing;
+                          }));
 }
 
 void TurnProtocol::forget(const Cell& cell) {
@@ -185,8 +200,11 @@ TurnProtocol::Sender TurnProtocol::sender_of(std::uint64_t session,
                                              const wire::Message& message) const {
   const std::uint64_t number = wire::parse_headers(message.headers).activation;
   const WorkerActivation* const found = activations_.find(number);
-  if (found == nullptr)
+  if (found == nullptr) {
+    if (const auto ended = committing_.find(number); ended != committing_.end())
+      return {ended->second};
     return {.discarded = fenced_.contains(number) || discarded_.contains(number)};
+  }
   if (found->worker->session != session) return {};
   return {found->shard, found->cell};
 }
@@ -325,7 +343,9 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
   } else if (turn.kind == Turn::Kind::activate && outcome != TurnOutcome::done) {
     outcome = TurnOutcome::inactive;
   }
+  const bool ends_durable = turn.kind == Turn::Kind::deactivate && turn.durable;
   entities_.turns.submit(turn, result);
+  if (ends_durable) await_last_commit(worker, sent.activation, *turn.shard);
 }
 
 void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request) {

@@ -76,7 +76,8 @@ struct Worker {
   bool has_deadline = false;  // for its stop; otherwise handoff_timeout limits its handlers
   bool spare = false;         // it is being emptied, to be sent to another node
   std::size_t activations = 0;
-  std::size_t invokes = 0;                      // that it has not reported
+  std::size_t committing = 0;  // activations that have ended, and whose last commit is open
+  std::size_t invokes = 0;     // that it has not reported
   std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
   std::vector<std::unique_ptr<Host>> pools;     // at least one
   CallMeter meter;

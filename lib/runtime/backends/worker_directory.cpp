@@ -230,6 +230,8 @@ std::map<std::string, std::size_t> WorkerDirectory::orphaned_states(const Worker
 }
 
 void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
+  // The next node could not hold the messages of those activations.
+  if (worker.committing > 0 && !worker.stops) return;
   if (!worker.shards.empty() || worker.activations > 0 || !std::exchange(worker.leaving, false))
     return;
   if (!worker.types.empty()) withdraw_types(worker, true);

@@ -62,6 +62,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   const TurnProtocol::Sender sender = remote_.sender_of(session.number, message);
   if (sender.discarded) return refuse(session, message, Errc::not_ready, kMovedFromWorker);
   if (sender.shard == nullptr) return dispatch(session, message);
+  if (sender.cell == nullptr) return dispatch_after_commit(session, message, *sender.shard);
   const std::string headers = wire::with_from(message.headers, sender.shard->kind.info->name,
                                               sender.cell->id(), wire::kHeadersBytesMax);
   message.headers = headers;

@@ -1,0 +1,64 @@
+"""Work that outlives its activation reveals nothing before that activation's last commit."""
+
+import contextlib
+import queue
+import sqlite3
+import threading
+from dataclasses import dataclass
+
+import shardbus
+from cluster import PATIENT, Cluster
+from waiting import wait_until
+
+PATIENCE = 60
+
+
+@dataclass
+class Door:
+    closed: bool = False
+
+
+def test_a_message_from_a_deactivated_entity_waits_for_its_hooks_commit(tmp_path):
+    senders, locked, notes = queue.SimpleQueue(), threading.Event(), []
+
+    @shardbus.host("sink", shards=1)
+    class Sink:
+        def note(self, text):
+            notes.append(text)
+
+    @shardbus.host("shop", shards=1, persistence="state")
+    class Shop:
+        state: Door
+
+        def __init__(self, ctx):
+            self.ctx = ctx
+
+        def open(self):
+            self.state.closed = False
+
+        @shardbus.on_deactivate
+        def close(self, reason):
+            senders.put(self.ctx.entity("sink", "x"))
+            locked.wait(PATIENCE)
+            self.state.closed = True
+
+    path = tmp_path / "store.db"
+    with Cluster("--store", f"sqlite:{path}", "--store-timeout=60s", "--handoff-timeout=60s",
+                 "--ping-interval=15s", *PATIENT) as cluster:
+        node = cluster.add("a")
+        cluster.worker(node, [Sink, Shop])
+        cluster.wait(types=["sink", "shop"])
+        shop, sink = node.client.entity("shop", "x"), node.client.entity("sink", "x")
+        shop.ask("open", timeout=PATIENCE)
+        shop.tell("$passivate")
+        sender = senders.get(timeout=PATIENCE)
+        with contextlib.closing(sqlite3.connect(path, PATIENCE, isolation_level=None)) as database:
+            database.execute("BEGIN IMMEDIATE")
+            locked.set()
+            wait_until(lambda: not node.admin("entity", {"type": "shop", "id": "x"})["active"],
+                       "the hook has ended")
+            sender.tell("note", "closed")
+            for _ in range(3):  # the worker's replies follow that tell
+                sink.ask("note", "probe", PATIENCE)
+            assert "closed" not in notes
+        wait_until(lambda: "closed" in notes, "the message follows the commit")
