@@ -25,9 +25,9 @@ class Count:
 class Site(Cluster):
     """Has the nodes a and b. The worker of a knows both, and is held up in a handler of `busy`."""
 
-    def __init__(self, hook_seconds=0):
+    def __init__(self, hook_seconds=0, handoff_seconds=5):
         super().__init__("--builtin-types=false", "--leave-timeout=600s", "--ping-interval=15s",
-                         *PATIENT)
+                         f"--handoff-timeout={handoff_seconds}s", *PATIENT)
         self.entered, self.gate = entered, gate = threading.Event(), Future()
 
         class Counter:
@@ -82,7 +82,7 @@ def counts(asks):
 
 
 def test_the_only_worker_serves_other_entities_while_its_long_handler_delays_the_stop():
-    with Site() as site:
+    with Site(handoff_seconds=20) as site:
         a, _ = site.bring_up()
         a.daemon.terminate()
         wait_until(lambda: site["b"].admin("workers")["unhosted"], "the worker is sent away")
@@ -105,20 +105,34 @@ def test_a_long_handler_does_not_cost_the_workers_other_types_their_states():
         assert counts(site.add_to_all("idle")) == {2}
 
 
-@pytest.mark.parametrize("handler_seconds", [1.5, pytest.param(10, marks=FULL)])
-def test_a_node_that_loses_its_worker_waits_for_that_of_a_leaving_node(handler_seconds):
-    with Site() as site:
+@pytest.mark.parametrize("handler_seconds, handoff", [(1.5, 20), pytest.param(10, 5, marks=FULL)])
+def test_a_node_that_loses_its_worker_waits_for_that_of_a_leaving_node(handler_seconds, handoff):
+    with Site(handoff_seconds=handoff) as site:
         a, b = site.bring_up()
-        with shardbus.Worker(b.address, site.classes):
+        with shardbus.Worker(b.address, site.classes) as worker:
             wait_until(lambda: "b" in b.owners("idle"), "b owns shards")
             assert counts(site.add_to_all("idle", "busy")) == {1}
             a.daemon.terminate()
             wait_until(lambda: "a" not in b.owners("idle"), "a has handed off the idle type")
+            worker.stop(PATIENCE)
         asks = site.add_to_all("idle", "busy")
         time.sleep(handler_seconds)
         site.release()
         assert counts(asks) == {2}
         assert a.wait_ended(PATIENCE) == 0
+
+
+@FULL
+def test_an_ask_that_waits_in_vain_for_such_a_worker_learns_why():
+    with Site() as site:
+        a, b = site.bring_up()
+        with shardbus.Worker(b.address, site.classes):
+            wait_until(lambda: "b" in b.owners("idle"), "b owns shards")
+            a.daemon.terminate()
+            wait_until(lambda: "a" not in b.owners("idle"), "a has handed off the idle type")
+        with pytest.raises(shardbus.NoSuchType) as refusal:
+            b.client.entity("idle", "x").ask("add", timeout=5)
+        assert refusal.value.cause == "no_worker"
 
 
 @FULL

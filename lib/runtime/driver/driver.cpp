@@ -304,7 +304,6 @@ void Driver::sync_lease() {
   port_.run([until](DataPlane& plane) { plane.cluster().set_strict_until(until); });
 }
 
-// A node is not in the set that proposes its removal, but it has handed over by then.
 void Driver::sync_leavers() {
   const bool leaves = std::ranges::any_of(control_->members().members, [this](const Member& one) {
     return (one.state == MemberState::leaving || one.state == MemberState::exiting) &&
@@ -314,6 +313,7 @@ void Driver::sync_leavers() {
   port_.run([leaves](DataPlane& plane) { plane.cluster().set_peer_leaves(leaves); });
 }
 
+// A node is not in the set that proposes its removal, but it has handed over by then.
 void Driver::sync_standing(bool left) {
   Standing standing = started() ? control_->standing() : Standing{.leaving = true};
   standing.left = left || synced_.standing.left;

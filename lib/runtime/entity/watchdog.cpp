@@ -96,10 +96,13 @@ Time Watchdog::give_up_time(const Letter& letter, const EntityShard& shard) cons
   const Time deadline = letter.kept.deadline();
   if (why == Pause::no_host && leaving_) return deadline;
   if (letter.progress.tick != 0) return kNever;
+  // If no worker comes, the coordinator takes the shard away, which ends its messages.
+  if (why == Pause::no_host && peer_leaves_ && !shard.kind.info->hosted())
+    return deadline == kNever ? kNever : letter.queued + (deadline - letter.queued) / 10 * 9;
   if (letter.progress.give_up != Time{}) return letter.progress.give_up;
   if (why == Pause::no_host) {  // with a host elsewhere, the shard is about to move there
     const DataConfig& config = context_.config;
-    return std::clamp(peer_leaves_until_, since, std::max(since, context_.now)) +
+    return since +
            (shard.kind.info->owned_elsewhere ? config.held_wait : config.unknown_type_wait) +
            (letter.is_durable_tell() ? config.durable_tell_wait : Duration{});
   }
@@ -122,10 +125,6 @@ void Watchdog::expire_unleased(Work& work) {
 }
 
 void Watchdog::expire_stalled(Work& work, Pause why) {
-  // If no worker comes, the coordinator takes the shard away, which ends its messages.
-  if (why == Pause::no_host && !leaving_ && peer_leaves_until_ == kNever &&
-      !work.shard->kind.info->hosted())
-    return;
   Letters late = work.mailbox.take_if([&](Letter& letter) {
     letter.progress.give_up = give_up_time(letter, *work.shard);
     table_.sweep_by(letter.progress.give_up);

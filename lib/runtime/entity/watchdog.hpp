@@ -32,7 +32,7 @@ class Watchdog {
   // From now on, messages without a host wait to move with their shard.
   void begin_leave() { leaving_ = true; }
   // While another member leaves, its workers may be about to attach here.
-  void set_peer_leaves(bool leaves) { peer_leaves_until_ = leaves ? kNever : context_.now; }
+  void set_peer_leaves(bool leaves) { peer_leaves_ = leaves; }
 
  private:
   void skip_late_asks(Work& work);
@@ -51,7 +51,7 @@ class Watchdog {
   Dispatcher& dispatcher_;
   LoadShedder& shedder_;
   bool leaving_ = false;
-  Time peer_leaves_until_{};
+  bool peer_leaves_ = false;
   bool emptied_ = false;
 };
 
