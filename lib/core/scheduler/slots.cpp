@@ -21,12 +21,13 @@ void TimeEstimate::add(Time now, Duration sample, Duration horizon) {
   half_life_ = std::max(kLeastHalfLife, kHorizonsPerHalfLife * horizon);
   mean_ = mean_ == Duration::zero() ? sample : mean_ + (sample - mean_) / 8;
   recent_ = recent(now) + 1;
+  doubted_ = false;
   if (now - counted_ >= half_life_) counted_ = now;
 }
 
 Duration TimeEstimate::cost(Time now, Duration horizon) const {
   const std::int64_t calls = std::min(recent(now), kAheadCallsMax);
-  const Duration caution = std::min(horizon, kCautionMax);
+  const Duration caution = doubted_ ? horizon : std::min(horizon, kCautionMax);
   return std::max(mean_, calls == 0 ? 2 * caution : caution / calls);
 }
 

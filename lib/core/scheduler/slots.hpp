@@ -16,10 +16,14 @@ class TimeEstimate {
   // A sample stays recent for at least two horizons, or a distant host would never have two.
   void add(Time now, Duration sample, Duration horizon = {});
   // A call takes far longer than expected, so nothing is sent ahead until others have ended.
-  void doubt() { recent_ = 0; }
+  void doubt() {
+    recent_ = 0;
+    doubted_ = true;
+  }
 
   // The time to plan with. Only as many calls fit into `horizon` as have just been measured, so
-  // that one quick call does not let a thousand slow ones go.
+  // that one quick call does not let a thousand slow ones go. A distant host gets proportionally
+  // more.
   [[nodiscard]] Duration cost(Time now, Duration horizon) const;
   // Zero if it is unknown.
   [[nodiscard]] Duration mean() const { return mean_; }
@@ -33,6 +37,7 @@ class TimeEstimate {
   std::int64_t recent_ = 0;  // samples, as of `counted_`
   Time counted_{};
   Duration half_life_ = kLeastHalfLife;
+  bool doubted_ = false;
 };
 
 // One pool of a host. While work is taken only if there is room, a free slot is always filled, and
