@@ -43,7 +43,7 @@ class MockNode(contextlib.ExitStack):
         peer, envelope = found[0]
         if envelope[0] == HELLO:
             if peer == self._peer:  # a repeat
-                return self.take(HELLO)
+                return self.take(*kinds)
             self._peer = peer
         return envelope
 
@@ -58,10 +58,13 @@ class MockNode(contextlib.ExitStack):
         return self.take(HELLO)[3]
 
     def accept(self, credit=1000):
-        hello = self.hello()
-        self.say([WELCOME, 0, None, {
-            "session": 1, "node": ["mock", 1, 1, "", "", ""], "cluster": "shardbus", "ping_ms": 0,
-            "credit": [credit, 1 << 30], "features": FEATURES}])
+        """On a busy machine, the peer may have given up its first connection by now."""
+        while (envelope := self.take(HELLO, PONG))[0] == HELLO:
+            hello = envelope[3]
+            self.say([WELCOME, 0, None, {
+                "session": 1, "node": ["mock", 1, 1, "", "", ""], "cluster": "shardbus",
+                "ping_ms": 0, "credit": [credit, 1 << 30], "features": FEATURES}])
+            self.say(PING)
         return hello
 
     def drain(self, *following):

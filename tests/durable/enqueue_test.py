@@ -239,6 +239,7 @@ def test_a_full_queue_refuses_and_spares_the_others(cluster, size, count):
     assert queues["refusals"] == {"mailbox_full": 1}
 
 
+@pytest.mark.full
 def test_a_full_node_keeps_half_of_its_capacity_for_types_with_a_worker(cluster):
     node = cluster.add("a", *BARE, "--store", "memory")
     release = threading.Event()
