@@ -1,4 +1,4 @@
-"""Work that outlives its activation reveals nothing before that activation's last commit."""
+"""What a deactivation hook changes counts only once it is committed."""
 
 import contextlib
 import queue
@@ -6,6 +6,7 @@ import sqlite3
 import threading
 from dataclasses import dataclass
 
+import pytest
 import shardbus
 from cluster import PATIENT, Cluster
 from waiting import wait_until
@@ -62,3 +63,32 @@ def test_a_message_from_a_deactivated_entity_waits_for_its_hooks_commit(tmp_path
                 sink.ask("note", "probe", PATIENCE)
             assert "closed" not in notes
         wait_until(lambda: "closed" in notes, "the message follows the commit")
+
+
+@pytest.mark.full
+def test_a_stop_counts_a_hooks_change_that_the_store_has_not_confirmed(tmp_path):
+    path = tmp_path / "store.db"
+
+    @shardbus.host("shop", shards=1, persistence="state")
+    class Shop:
+        state: Door
+
+        def open(self):
+            self.state.closed = False
+
+        @shardbus.on_deactivate
+        def close(self, reason):
+            self.state.closed = True
+
+    with Cluster("--store", f"sqlite:{path}", "--store-timeout=60s", "--leave-timeout=3s",
+                 *PATIENT) as cluster:
+        node = cluster.add("a")
+        cluster.worker(node, [Shop])
+        cluster.wait(types=["shop"])
+        node.client.entity("shop", "x").ask("open", timeout=PATIENCE)
+        with contextlib.closing(sqlite3.connect(path, PATIENCE, isolation_level=None)) as database:
+            database.execute("BEGIN IMMEDIATE")
+            node.daemon.terminate()
+            node.daemon.wait_for_log("membership.left_unheard")
+        assert node.wait_ended(PATIENCE) == 6
+        assert "the store had not confirmed 1 of the changes" in node.log()

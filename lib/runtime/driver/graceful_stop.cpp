@@ -11,7 +11,8 @@ namespace {
 std::uint64_t uncommitted_changes(DataParts& parts) {
   std::map<std::string, std::uint64_t> gauges;
   if (parts.storage != nullptr) parts.storage->add_counters(gauges);
-  return gauges["uncommitted"];
+  // The first counts calls, and the change of a hook belongs to none.
+  return std::max(gauges["uncommitted"], std::min<std::uint64_t>(gauges["uncommitted_bytes"], 1));
 }
 
 // Whether a caller would notice if this ask ended with the node.
