@@ -42,7 +42,7 @@ class Scene(contextlib.ExitStack):
         return Target(self.runner, self.label)
 
     def host(self, credit=1000):
-        self._open("host", credit, worker=self.label, scripted="t")
+        self._open("host", credit, worker=self.label, scripted="t", methods=["spawn"])
         self.callback(self.stop, 1)
 
     def stop(self, deadline_ms=600_000):
@@ -53,7 +53,7 @@ class Scene(contextlib.ExitStack):
         gate = unique()
         if type_name != "t_none":
             node.turn(ACTIVATE, type_name, 1, msgpack.packb([0, 0, 0, None, []]))
-        node.turn(*run(type_name, 1, step("tell_later", gate, **NOTE)))
+        node.turn(*run(type_name, 1, step("tell_later", gate, **NOTE), method="spawn"))
 
         def tell():
             self.runner.call("open", name=gate)
@@ -62,8 +62,8 @@ class Scene(contextlib.ExitStack):
         return tell
 
 
-def run(type_name, activation, *steps, port=None):
-    return INVOKE, type_name, activation, False, [[port, "run", 0, None, msgpack.packb(steps)]]
+def run(type_name, activation, *steps, port=None, method="run"):
+    return INVOKE, type_name, activation, False, [[port, method, 0, None, msgpack.packb(steps)]]
 
 
 @pytest.fixture(params=[name for name in LANGUAGES if not embeds_node(name)])

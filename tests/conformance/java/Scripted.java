@@ -46,7 +46,13 @@ final class Scripted {
     EntityType<Scripted> type = EntityType.of(name, Scripted::new)
         .version(given.path("version").asInt(1))
         .upgradeState((version, stored) -> stored).upgradeEvent((version, stored) -> stored);
-    given.path("methods").forEach(each -> type.handler(each.asText(), Step[].class, Scripted::run));
+    for (JsonNode each : given.path("methods")) {
+      if (each.asText().equals("spawn")) {
+        type.handler("spawn", Step[].class, Scripted::spawn);
+      } else {
+        type.handler(each.asText(), Step[].class, Scripted::run);
+      }
+    }
     given.path("redelivery").fieldNames().forEachRemaining(method -> {
       Redelivery policy = policy(given.get("redelivery").get(method));
       if (method.isEmpty()) {
@@ -138,9 +144,14 @@ final class Scripted {
       case "timer" -> context.setTimer(step.name(), step.delay(), "run", step.steps());
       case "reminder" -> context.setReminder(step.name(), step.delay(), "run", step.steps());
       case "tell" -> context.entity(step.type(), step.id()).tell(step.method(), step.steps());
-      case "tell_later" -> new Thread(() -> tellLater(context, step)).start();
       default -> throw new IllegalArgumentException("unknown step " + step.action());
     }
+  }
+
+  // Not in run, because each rejection by a handler that can start threads rebuilds its entity.
+  private Object spawn(Context context, Step[] steps) {
+    new Thread(() -> tellLater(context, steps[0])).start();
+    return null;
   }
 
   private static void tellLater(Context context, Step step) {

@@ -59,6 +59,9 @@ class Scripted:
             result = await self._perform(**step)
         return result
 
+    async def spawn(self, steps):
+        return await self.run(steps)
+
     @shardbus.cancellable
     async def cancellable(self, steps):
         return await self.run(steps)
