@@ -86,6 +86,9 @@ func (s *scheduler) take(e envelope) {
 	case request:
 		s.enqueue(&body, e.size)
 	case cancellation:
+		if n := body.activation; body.discard && s.activations[n] == nil && n > s.session.revoked {
+			s.session.revoked = n
+		}
 		s.interrupt(body)
 	case abort:
 		if t := s.unreported[body.turn]; t != nil && !(body.recall && t.started) {

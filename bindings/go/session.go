@@ -21,6 +21,7 @@ type session struct {
 	welcome   welcome
 	turns     *scheduler // only in a worker
 	served    bool       // the node has sent WELCOME
+	revoked   uint64     // the newest activation that was discarded after it had ended
 	typeless  bool       // a stopping worker has opened it only to send
 	receiving bool       // the driver is here, and inspects the turns next
 	ended     refusal

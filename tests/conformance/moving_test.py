@@ -123,11 +123,14 @@ def test_background_work_of_a_durable_entity_tells_through_the_next_node(scene, 
     assert "$act" not in (scene.new.take(TELL)[HEADERS] or {})
 
 
-@pytest.mark.parametrize("end", ["discarded", "crashed"])
+@pytest.mark.parametrize("end", ["discarded", "last_commit_failed", "crashed"])
 def test_a_tell_that_may_show_an_uncommitted_change_does_not_move(scene, end):
     scene.host(credit=0)
-    scene.leave_work(scene.old, "t_state")()
-    if end == "discarded":
+    tell = scene.leave_work(scene.old, "t_state")
+    if end == "last_commit_failed":
+        scene.old.turn(DEACTIVATE, "t_state", 1, MOVED)
+    tell()
+    if end != "crashed":
         scene.old.say([CANCEL, 0, None, 1, True])
         scene.old.drain(FIN_ACK, DONE)
     else:

@@ -19,7 +19,7 @@ export class Activation {
   interrupted = false;
   discarded = false;
   /** It was discarded without a handoff, so no other node may get its unsent messages. */
-  revoked = false;
+  #revoked = false;
   /** A durable turn has failed, so this instance's state must never be saved. */
   rolledBack = false;
   /** It is waiting for the slot, or using it. */
@@ -89,7 +89,7 @@ export class Activation {
     const { durable, definition } = this.type;
     const onlyCopy = !durable && definition.state && (this.journal ?? this.unloaded);
     const handedOff = this.#dormant || this.host.released && !this.#running.length;
-    this.revoked ||= discard && !handedOff;
+    this.#revoked ||= discard && !handedOff;
     if (discard && !handedOff && (this.#running.length || onlyCopy)) {
       this.host.loss ??= `${this.label} was dropped, because the session ended or the node `
         + "gave up on it; see the node's log";
@@ -102,6 +102,10 @@ export class Activation {
       this.held?.release(true);
     }
     this.advance();
+  }
+
+  get revoked(): boolean {
+    return this.#revoked || this.type.durable && this.number <= this.host.revokedThrough;
   }
 
   effect(body: EffectBody): void {

@@ -36,6 +36,8 @@ export class Host {
   returning = false;
   /** The node has taken all entities back. */
   released = false;
+  /** The newest activation that was discarded after it had ended. */
+  revokedThrough = 0;
   /** The clock of a node that was started for testing, in Unix milliseconds. */
   testTime?: number;
   readonly #activations = new Map<number, Activation>();
@@ -70,6 +72,9 @@ export class Host {
         return this.#put(envelope, { kind: "deactivate", reason: a as number, keep: !!c,
           limit: Number(b ?? 0) || this.session.payloadLimit });
       case Kind.cancel:
+        if (second && !this.#activations.has(first as number)) {
+          this.revokedThrough = Math.max(this.revokedThrough, first as number);
+        }
         this.#activations.get(first as number)?.cancel(!!second);
         return this.sender.wake();
       case Kind.abort:

@@ -110,6 +110,10 @@ void TurnProtocol::await_last_commit(Worker& worker, std::uint64_t activation, E
                             committing_.erase(activation);
                             if (!done) note_discarded(activation);
                             if (Worker* const host = workers_.find(session)) --host->committing;
+                            if (done || workers_.find(session) == nullptr) return;
+                            std::string envelope;  // the worker's next node would not know that
+                            wire::encode(envelope, wire::Cancel{activation, true});
+                            sessions_.send_state(session, envelope);
                           }));
 }
 

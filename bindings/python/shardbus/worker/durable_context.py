@@ -226,7 +226,9 @@ class DurableContext(Context):
 
     def _is_handed_off(self) -> bool:
         """Its own node would accept its messages, so the node after a DRAIN may get them."""
-        return self._ended and not self._discarded and self._worker._protocol.continues(self.epoch)
+        protocol = self._worker._protocol
+        return (self._ended and not self._discarded and protocol.continues(self.epoch)
+                and (self.epoch, self._activation or 0) > protocol.revoked_through)
 
     def _hold_ask(self, call: Call) -> bool:
         """An ask from outside a turn waits for a save, unless that save may be waiting for it."""

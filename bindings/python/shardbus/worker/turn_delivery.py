@@ -141,6 +141,9 @@ class TurnDelivery(Delivery):
     def cancel(self, cancel: wire.Cancel) -> None:
         slot = self._slots.get(cancel.activation)
         if slot is None:
+            if cancel.discard:
+                self._protocol.revoked_through = max(self._protocol.revoked_through,
+                                                     (self._protocol.epoch, cancel.activation))
             return
         if not cancel.discard:
             self._interrupt(slot)

@@ -84,6 +84,8 @@ class WorkerProtocol(Handler):
         self._left: threading.Event | None = None  # exists once the worker is leaving
         self.leaving = self._node_has_all = False
         self.losses = Losses(self.session, worker.link.queue.tells)  # since it began to leave
+        # The epoch and number of the newest activation that was discarded after it had ended.
+        self.revoked_through = (0, 0)
         self.test_time: datetime | None = None  # of a node that was started for testing
         self._arrived = 0
         self._log_drops_at = 0.0

@@ -24,7 +24,8 @@ record Message(String type, byte[] id, String method, Map<String, Object> header
     headers.remove("$act");
     headers.remove("$chain");
     return !origin.durable()
-        || origin.session().handshake.hasBegun() && !origin.discarded().getAsBoolean();
+        || origin.session().handshake.hasBegun() && !origin.discarded().getAsBoolean()
+            && origin.activation() > origin.session().revokedThrough;
   }
 
   int size() {

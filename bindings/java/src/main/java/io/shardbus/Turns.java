@@ -79,6 +79,8 @@ final class Turns {
         Activation activation = discard ? activations.remove(number) : activations.get(number);
         if (activation != null) {
           activation.cancel(discard);
+        } else if (discard) {
+          session.revokedThrough = Math.max(session.revokedThrough, number);
         }
       }
       case Wire.ABORT -> abort(unreported.get(envelope.body(0).number()), envelope.body(1).flag());
