@@ -88,6 +88,8 @@ def test_a_stop_counts_a_hooks_change_that_the_store_has_not_confirmed(tmp_path)
         node.client.entity("shop", "x").ask("open", timeout=PATIENCE)
         with contextlib.closing(sqlite3.connect(path, PATIENCE, isolation_level=None)) as database:
             database.execute("BEGIN IMMEDIATE")
+            node.client.entity("shop", "x").tell("$passivate")
+            wait_until(lambda: node.counter("uncommitted_bytes"), "the hook has ended")
             node.daemon.terminate()
             node.daemon.wait_for_log("membership.left_unheard")
         assert node.wait_ended(PATIENCE) == 6
