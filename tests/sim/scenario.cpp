@@ -253,9 +253,6 @@ class Scenario {
           random.between(least, least << random.between(1, doublings)));
     };
     if (random.chance(0.3)) config.data.client_credit = small(config.lossless ? 64 : 2, 6);
-    // An operator's move ends a handler at this limit, and one may await a backlog of seconds.
-    if (config.lossless && options_.overload)
-      config.data.handoff_timeout = std::chrono::seconds(20);
     if (config.lossless || mix_.resets_only) return;
     const auto shorten = [&](Duration& timeout, std::uint64_t least_ms, std::uint64_t doublings) {
       if (random.chance(0.3)) timeout = std::chrono::milliseconds(small(least_ms, doublings));

@@ -49,8 +49,6 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.self = node.info;
   control.seed = random_.next();
   control.downing = config_.downing;
-  control.handoff_timeout =
-      std::max(control.handoff_timeout, config_.data.handoff_timeout + std::chrono::seconds(2));
   control.min_members = config_.min_members;
   control.traits = config_.data.traits;
   control.autopilot = config_.autopilot;
