@@ -118,15 +118,17 @@ final class CloseCases {
   }
 
   public static void addressesThatAreDownOrLeavingAreSkipped() throws Exception {
-    try (ScriptedNode down = new ScriptedNode(); ScriptedNode leaving = new ScriptedNode();
-        ScriptedNode up = new ScriptedNode(); ScriptedNode node = new ScriptedNode()) {
+    try (ScriptedNode down = new ScriptedNode(); ScriptedNode one = new ScriptedNode();
+        ScriptedNode other = new ScriptedNode(); ScriptedNode node = new ScriptedNode()) {
       down.kill();
       final Client client = node.open(() -> Client.connect(
-          options(node.address, down.address, leaving.address, up.address, node.address)), 100);
+          options(node.address, down.address, one.address, other.address, node.address)), 100);
       equal(4L, node.first.hello.get("addresses").number());
       node.first.drain();
       node.first.send(Wire.FIN_ACK);
       tell(client, "kept");
+      ScriptedNode leaving = ScriptedNode.firstGreeted(one, other);
+      ScriptedNode up = leaving == one ? other : one;
       leaving.accept().send(Wire.envelope(Wire.REJECT,
           Map.of("code", ErrorCode.NOT_READY.number(), "retry_after_ms", HOUR.toMillis())));
       expectCall(up.accept().welcome(100), Wire.TELL, "kept");

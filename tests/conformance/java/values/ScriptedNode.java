@@ -155,6 +155,16 @@ final class ScriptedNode implements AutoCloseable {
     return unaccepted.remove();
   }
 
+  /** Waits until one of them has a HELLO. A package that moves greets whichever answers first. */
+  static ScriptedNode firstGreeted(ScriptedNode one, ScriptedNode other) {
+    try (ZMQ.Poller poller = one.context.poller(2)) {
+      poller.register(one.socket, ZMQ.Poller.POLLIN);
+      poller.register(other.socket, ZMQ.Poller.POLLIN);
+      equal(1, poller.poll(PATIENCE.toMillis()));
+      return poller.pollin(0) ? one : other;
+    }
+  }
+
   private void read() {
     byte[] identity = Objects.requireNonNull(socket.recv(), "the package is silent");
     List<Envelope> envelopes = Envelope.split(socket.recv());
