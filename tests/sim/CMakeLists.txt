@@ -102,6 +102,9 @@ shardbus_seeds(canary_behind_spread --versions --seed 14771555834 --seeds 1)
 # In this one the order that ends a drain is given while there is no coordinator.
 shardbus_seeds(canary_at_drained_node --versions --seed 14771555609 --seeds 1)
 
+# In this one an operator moves a shard whose handler awaits an ask behind a backlog.
+shardbus_seeds(move_awaits_backlog --overload --seed 686875403 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

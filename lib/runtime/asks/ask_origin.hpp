@@ -26,6 +26,7 @@ struct AskOrigin {
   bool admin = false;         // about the node itself: no traffic of entities
   bool background = false;    // a watch, an outbox message or a delay: a stop need not wait for it
   bool from_entity = false;   // of a callback
+  std::string headers;        // of an ask from an entity; they name the handler that awaits it
   ReplyCallback callback;
   Call* call = nullptr;  // that the callback owns, if a handler of this node replies here
 

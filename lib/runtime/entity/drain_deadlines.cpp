@@ -3,6 +3,7 @@
 #include "runtime/entity/slow_drain.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace shardbus::runtime {
 
@@ -98,6 +99,32 @@ bool DrainDeadlines::spares_handlers(EntityShard& shard) const {
   return true;
 }
 
+// Such handlers are not stuck: their asks are queued or running elsewhere, and have deadlines.
+bool DrainDeadlines::only_awaits_asks(const EntityShard& shard) const {
+  std::set<std::uint64_t> awaiting;
+  const auto is_nested = [](const Asks::Ask& ask) {
+    return ask.origin.session == 0 && ask.origin.from_entity;
+  };
+  for (const std::uint64_t slot : asks_.slots().find_all(is_nested)) {
+    const std::string& headers = asks_.slots().at(slot).origin.headers;
+    const wire::CallChain chain = wire::parse_chain(wire::parse_headers(headers).chain);
+    if (!chain.empty()) awaiting.insert(chain.back().turn);
+  }
+  const auto awaits = [&](const std::shared_ptr<Turn>& turn) {
+    return turn->kind != Turn::Kind::deactivate && awaiting.contains(turn->number);
+  };
+  bool found = false;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work == nullptr || cell->work->turns.empty()) continue;
+    if (std::ranges::any_of(cell->work->turns, awaits)) {
+      found = true;
+    } else if (cell->work->turns.front()->since <= shard.progress.advanced) {
+      return false;
+    }
+  }
+  return found;
+}
+
 bool DrainDeadlines::expire(EntityShard& shard) const {
   const Time now = context_.now;
   DrainProgress& progress = shard.progress;
@@ -124,8 +151,10 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   const bool waits = flowing && (saving || now < cutoff_);
   const bool slow_save = saving && !forced() && shard.backend->keeps_objects(shard);
   progress.overdue = !waits && spares_handlers(shard);
-  if (!waits && !progress.overdue && !(slow_save && ++progress.extensions < kStatePatience))
-    return true;
+  if (!waits && !progress.overdue) {
+    const bool slow_ask = shard.local() && forced_from_ == kNever && only_awaits_asks(shard);
+    if (!(slow_save || slow_ask) || ++progress.extensions >= kStatePatience) return true;
+  }
   shard.progress.advanced = waits ? context_.state_flowed : now;
   return false;
 }

@@ -7,9 +7,10 @@ namespace shardbus::runtime {
 
 class DrainDeadlines {
  public:
-  explicit DrainDeadlines(DataContext& context) : context_(context) {}
+  DrainDeadlines(DataContext& context, AskTable& asks) : context_(context), asks_(asks) {}
 
   // One `save` or `load` shows no progress while it runs, so it gets this many handoff_timeouts.
+  // So does a handler of this process that awaits an ask.
   static constexpr std::uint32_t kStatePatience = 6;
 
   // This node stops at `deadline`, which may be kNever.
@@ -32,8 +33,10 @@ class DrainDeadlines {
 
  private:
   [[nodiscard]] bool spares_handlers(EntityShard& shard) const;
+  [[nodiscard]] bool only_awaits_asks(const EntityShard& shard) const;
 
   DataContext& context_;
+  AskTable& asks_;
   Time forced_from_ = kNever;
   Time cutoff_ = kNever;         // for handlers
   Time patient_until_ = kNever;  // for those that outlast handoff_timeout

@@ -18,6 +18,7 @@ struct EntityRuntime {
       : context(data),
         calls(data, asks),
         table(data, outputs, std::move(node), pooled),
+        deadlines(data, asks),
         traffic(data, table, asks),
         replies(table, asks),
         cycles(data, asks, table, turns),
@@ -41,7 +42,7 @@ struct EntityRuntime {
   EntityTable table;
   Activations activations{context, table};
   MoveFaults faults{context};
-  DrainDeadlines deadlines{context};
+  DrainDeadlines deadlines;
   TrafficMeter traffic;
   BusyMeter busy{table};
   Tracer tracer{context};

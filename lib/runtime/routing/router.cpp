@@ -47,8 +47,11 @@ std::uint64_t Router::submit_ask(wire::Message& message, Time deadline, ReplyCal
   const std::uint64_t slot =
       asks_.open_for(std::move(done), deadline, message.type.starts_with('$'));
   if (slot == 0) return slot;
-  if ((message.flags & wire::kFlagFromEntity) != 0)
-    asks_.slots().at(slot).origin.from_entity = true;
+  if ((message.flags & wire::kFlagFromEntity) != 0) {
+    AskOrigin& origin = asks_.slots().at(slot).origin;
+    origin.from_entity = true;
+    origin.headers = message.headers;
+  }
   route_ask(message, slot, deadline, 0);
   return slot;
 }
