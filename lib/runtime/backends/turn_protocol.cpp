@@ -106,15 +106,18 @@ void TurnProtocol::await_last_commit(Worker& worker, std::uint64_t activation, E
   const core::Barrier commit = shard.output.queue.last_write();
   if (commit == 0 || !committing_.emplace(activation, &shard).second) return;
   ++worker.committing;
-  shard.output.queue.hold(commit, Send([this, session = worker.session, activation](bool done) {
-                            committing_.erase(activation);
-                            if (!done) note_discarded(activation);
-                            if (Worker* const host = workers_.find(session)) --host->committing;
-                            if (done || workers_.find(session) == nullptr) return;
-                            std::string envelope;  // the worker's next node would not know that
-                            wire::encode(envelope, wire::Cancel{activation, true});
-                            sessions_.send_state(session, envelope);
-                          }));
+  const auto on_commit = [this, session = worker.session, activation](bool done) {
+    committing_.erase(activation);
+    if (!done) note_discarded(activation);
+    Worker* const host = workers_.find(session);
+    if (host == nullptr) return;
+    --host->committing;
+    if (done) return;
+    std::string envelope;  // the worker's next node would not know of the failure
+    wire::encode(envelope, wire::Cancel{activation, true});
+    sessions_.send_state(session, envelope);
+  };
+  shard.output.queue.hold(commit, Send(on_commit));
 }
 
 void TurnProtocol::forget(const Cell& cell) {
