@@ -264,6 +264,7 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 		}
 	}
 	if own.OnDeactivate != nil {
+		k.behaviour["deactivation_hook"] = true
 		k.onDeactivate = func(ctx context.Context, turn *turn) error {
 			return own.OnDeactivate(ctx, entityOf[S](turn), turn.reason)
 		}

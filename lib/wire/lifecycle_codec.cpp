@@ -151,6 +151,8 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
     out.durability.keep_events = static_cast<std::int64_t>(in.uint());
   } else if (key == "view") {
     out.view = in.boolean();
+  } else if (key == "deactivation_hook") {
+    out.deactivation_hook = in.boolean();
   } else if (key == "remember") {
     out.remember = in.boolean();
   } else if (key == "singletons") {
@@ -179,7 +181,7 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   const bool trims = behaviour.durability.keep_events >= 0;
   out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0) +
           (behaviour.view ? 1 : 0) + (options.max_concurrency > 0 ? 1 : 0) +
-          deployment_keys(behaviour));
+          (behaviour.deactivation_hook ? 1 : 0) + deployment_keys(behaviour));
   if (deployment_keys(behaviour) > 0) write_deployment_keys(out, behaviour);
   if (options.max_concurrency > 0) {
     out.str("max_concurrency");
@@ -195,6 +197,10 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   }
   if (behaviour.view) {
     out.str("view");
+    out.boolean(true);
+  }
+  if (behaviour.deactivation_hook) {
+    out.str("deactivation_hook");
     out.boolean(true);
   }
   if (trims) {

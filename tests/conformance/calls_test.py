@@ -7,6 +7,7 @@ import re
 import daemons
 import pytest
 from proxy import Proxy
+from raw_peer import ask_or_raise
 from runners import LANGUAGES, PATIENCE, embeds_node
 from scripts import Entity, Stage, step, unique, unpacked
 from toolchain import ROOT
@@ -325,3 +326,13 @@ def test_a_released_node_serves_all_but_max_concurrency(runners, host, monkeypat
         refused = runners[host].start("host", worker=unique(), scripted=unique(),
                                       max_concurrency=8, **stage.place)
         assert refused.result(PATIENCE)["error"] == "config_mismatch"
+
+
+def test_the_last_node_runs_the_deactivation_hooks_of_its_worker(runners, host):
+    runner, label = runners[host], unique()
+    with Stage(runners, "--handoff-timeout", "60s", "--leave-timeout", "60s") as stage:
+        runner.call("host", worker=label, **stage.place)
+        stage.callback(runner.start, "stop", worker=label, timeout_ms=1)
+        ask_or_raise(stage.node.address, "probe", label, "add", 1)
+        stage.node.terminate()
+        runner.take_event(event="deactivated", id_hex=label.encode().hex(), reason="moved")

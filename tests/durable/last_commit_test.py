@@ -94,3 +94,44 @@ def test_a_stop_counts_a_hooks_change_that_the_store_has_not_confirmed(tmp_path)
             node.daemon.wait_for_log("membership.left_unheard")
         assert node.wait_ended(PATIENCE) == 6
         assert "the store had not confirmed 1 of the changes" in node.log()
+
+
+@pytest.mark.parametrize("shops", [20, pytest.param(1000, marks=pytest.mark.full)])
+def test_the_last_node_commits_what_the_hooks_of_its_worker_change(tmp_path, shops):
+    notes = []
+
+    @shardbus.host("sink", shards=1)
+    class Sink:
+        def note(self, text):
+            notes.append(text)
+
+    @shardbus.host("shop", shards=4, persistence="state")
+    class Shop:
+        state: Door
+
+        def __init__(self, ctx):
+            self.ctx = ctx
+
+        def open(self):
+            was_closed, self.state.closed = self.state.closed, False
+            return was_closed
+
+        @shardbus.on_deactivate
+        def close(self, reason):
+            self.ctx.entity("sink", "x").ask("note", self.ctx.id, PATIENCE)
+            self.state.closed = True
+
+    names = sorted(map(str, range(shops)))
+    for was_closed in (False, True):
+        with Cluster("--store", f"sqlite:{tmp_path}/store.db", "--store-timeout=60s",
+                     "--handoff-timeout=60s", "--leave-timeout=60s", "--ping-interval=15s",
+                     *PATIENT) as cluster:
+            node = cluster.add("a")
+            cluster.worker(node, [Sink, Shop])
+            cluster.wait(types=["sink", "shop"])
+            for name in names:
+                assert node.client.entity("shop", name).ask("open", timeout=PATIENCE) == was_closed
+            notes.clear()
+            node.daemon.terminate()
+            assert node.wait_ended(PATIENCE) == 0
+            assert sorted(notes) == names

@@ -30,6 +30,7 @@ struct Behaviour {
   std::uint32_t version = 0;
   std::optional<std::vector<std::string>> handlers{};
   bool view = false;
+  bool deactivation_hook = false;
 
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };

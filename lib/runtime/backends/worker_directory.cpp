@@ -97,6 +97,7 @@ void WorkerDirectory::configure(const TypeInfo& type) {
   }
   merged.version = 0;
   merged.handlers.reset();
+  merged.deactivation_hook = false;
   entities_.activations.configure(entities_.table.kind(type), std::move(merged));
 }
 

@@ -109,7 +109,8 @@ void DurableRuntime::release_when_idle() {
   closed_ = std::ranges::all_of(committers_, &Committer::idle);
   for (const DurableShard& one : table_.shards()) {
     EntityShard& shard = one.entities;
-    closed_ &= !busy.contains(&shard) && shard.turns == 0 && !shard.draining() && vacate(shard);
+    closed_ &= !busy.contains(&shard) && shard.turns == 0 && !shard.draining() &&
+               !shard.owes_hooks && vacate(shard);
   }
 }
 

@@ -188,6 +188,7 @@ struct EntityShard {
   bool releasing = false;      // such a worker has yet to return it
   bool sealed = false;         // its states are being sent, so no message may run
   bool faulted = false;        // a save has failed during this move
+  bool owes_hooks = false;     // its node has left, and keeps the lease until they have run
   std::uint32_t database = 0;  // of a durable one
   ShardMeters load;
   std::size_t active = 0;

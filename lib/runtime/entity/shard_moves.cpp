@@ -187,6 +187,7 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
   }
   shard.cells = CellMap(context_.config.id_secret);
   shard.patience = {};
+  shard.owes_hooks = false;
   shard.backend = nullptr;
   shard.mode = Mode::serving;
   shard.sealed = false;
@@ -433,8 +434,19 @@ void ShardMoves::give_up_states() {
     if (shard->mode == Mode::moving || shard->mode == Mode::arriving) continue;
     lose_saved(*shard);
     if (shard->kind.behaviour.hooks) drain(*shard, Mode::closing);
+    shard->owes_hooks = shard->backend->has_worker_hooks(*shard);
   }
   lost_.log();
+}
+
+bool ShardMoves::start_worker_hooks() {
+  bool started = false;
+  for (EntityShard* const shard : parts_.table.shards()) {
+    if (!std::exchange(shard->owes_hooks, false) || shard->active == 0) continue;
+    drain(*shard, Mode::closing);
+    started = true;
+  }
+  return started;
 }
 
 void ShardMoves::tick() {

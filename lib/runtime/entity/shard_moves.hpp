@@ -76,8 +76,11 @@ class ShardMoves {
   void force(Work& work, StopReason reason);
   // Ends every shard at once.
   void drop_all(std::string_view why);
-  // The node has left: counts the states that nobody took, and runs the remaining hooks.
+  // The node has left: counts the states that nobody took, and runs the hooks of this process.
   void give_up_states();
+  // Those of workers follow later, since a deactivation ends the work that answers kept ports.
+  // False: none was left to start.
+  bool start_worker_hooks();
 
   // Ends drains that make no progress.
   void tick();

@@ -213,6 +213,8 @@ class Backend {
   virtual void drain(EntityShard& /*shard*/) {}
   // Whether a shard that has drained to change its host should stay a little longer.
   virtual bool keeps(const EntityShard& /*shard*/) { return false; }
+  // Whether a worker of the type has declared a deactivation hook.
+  virtual bool has_worker_hooks(const EntityShard& /*shard*/) { return false; }
   // Identifies the worker that runs the shard; 0: none does.
   virtual std::uint64_t worker_of(const EntityShard& /*shard*/) { return 0; }
   // Whether no host can take the shard before that worker has finished all its handlers.

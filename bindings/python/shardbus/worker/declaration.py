@@ -46,6 +46,8 @@ def behaviour_of(kind: EntityClass) -> dict[str, Any]:
     keys = dict(kind.behaviour)
     if kind.durable:
         keys["version"] = kind.version
+    if kind.on_deactivate:
+        keys["deactivation_hook"] = True
     if (handlers := _handlers(kind)) is not None:
         keys["handlers"] = handlers
     return keys

@@ -78,6 +78,9 @@ final class Definition<E> {
     keys.put("on_failure", restarts ? 1 : 0);
     keys.put("max_concurrency", maxConcurrency);
     keys.put("version", version);
+    if (onDeactivate != null) {
+      keys.put("deactivation_hook", true);
+    }
     if (methods.size() <= LISTED_METHODS) {
       keys.put("handlers", List.copyOf(methods.keySet()));
     }
