@@ -19,6 +19,9 @@ inline constexpr std::string_view kCauseNoView = "no_view";
 inline constexpr std::string_view kCauseReplyDropped = "reply_dropped";
 // stopped, unknown_outcome: the node stopped while the ask was open.
 inline constexpr std::string_view kCauseNodeStopped = "node_stopped";
+// invalid_argument: an index, constraint or trigger of the database refused the call's changes.
+// store_unavailable: it refused the changes of several calls to this entity, or of a hook.
+inline constexpr std::string_view kCauseRowRefused = "row_refused";
 
 namespace detail {
 

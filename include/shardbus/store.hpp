@@ -41,6 +41,7 @@ class SHARDBUS_EXPORT Store {
                      Done<Timed<store::Outcome>> done) = 0;
   // One durable transaction. Repeating a writer's last commit that changed anything returns its
   // first outcomes and changes nothing; in an earlier one, every shard with changes is stale.
+  // If the database refuses some of its data, the error is store_unavailable with kCauseRowRefused.
   virtual void commit(std::shared_ptr<const store::Commit> commit,
                       Done<std::vector<store::Outcome>> done) = 0;
 

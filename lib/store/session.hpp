@@ -86,6 +86,10 @@ class ScanCollector {
   throw ResultError(Status(code, std::move(text)));
 }
 
+[[noreturn]] inline void refuse_row(std::string text) {
+  throw ResultError(Status(Errc::store_unavailable, std::move(text)).with_cause(kCauseRowRefused));
+}
+
 // The outcome of a repartition that the family's stored map decides alone.
 inline std::optional<Outcome> settled_by(const Partition& stored, const Partition& next) {
   if (stored.version < next.version) return std::nullopt;

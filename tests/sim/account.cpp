@@ -44,6 +44,10 @@ Account::Answer Account::handle(Effects& effects, std::string_view method,
     return {};
   }
   books_.escaped("a message", number);
+  if (method == "poison" && branch_.refusals) {
+    post(effects, {.kind = Posting::Kind::credit, .cause = number, .unstorable = true});
+    return {};
+  }
   if (method == "poison" && branch_.calls && number % 2 == 0)
     return {Errc::rejected, "poison", std::string(pack(number))};
   if (method == "poison") return {Errc::handler_failed, "poison"};
@@ -129,7 +133,8 @@ void Account::change(Effects& effects, std::size_t number) {
   if (request.kind == BankRequest::Kind::read) return books_.read_runs(number);
   if (request.early) return;
   const auto credits = static_cast<std::int64_t>(request.credits);
-  post(effects, {.cause = number, .change = -request.amount * credits});
+  post(effects,
+       {.cause = number, .change = -request.amount * credits, .unstorable = request.unstorable});
   if (request.poison) effects.tell(request.peer, "poison", {state_.first, 0});
   for (std::int64_t part = 0; part < credits; ++part)
     effects.tell(request.peer, "credit", {state_.first, part});

@@ -24,6 +24,7 @@ struct Branch {
   bool versions = false;  // workers of two releases run, and credits may fail and be redelivered
   bool has_canary = false;
   bool watched = false;
+  bool refusals = false;  // see Bank::start_refusals
 
   [[nodiscard]] const EntityType& type_of(std::size_t account) const {
     return types[account % types.size()];

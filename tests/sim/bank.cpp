@@ -40,6 +40,15 @@ void Bank::add_worker() {
       std::make_unique<DurableWorker>(world_.next_worker(), branch_, config.types, config.breaks));
 }
 
+void Bank::start_refusals() {
+  branch_.refusals = true;
+  world_.database().refuse_if([this](const store::Fence& fence, const store::EntityWrite& write) {
+    if (fence.type.starts_with('$') || !branch_.books.refuses(write)) return false;
+    refused_.insert(Books::account_of(write.id));
+    return true;
+  });
+}
+
 void Bank::plan_failovers(Duration until) {
   branch_.books.expect_rollbacks();
   Random& random = branch_.random;
@@ -138,6 +147,9 @@ BankRequest Bank::draw_request(std::size_t account) {
     request.amount = static_cast<std::int64_t>(random.between(1, 1000));
     request.credits = random.chance(0.15) ? 3 : 1;
     request.poison = random.chance(0.03);
+    // Half of the accounts never have a refused write, so nothing excuses their failures.
+    if (branch_.refusals) request.poison = request.peer % 2 == 0 && random.chance(0.08);
+    request.unstorable = branch_.refusals && account % 2 == 0 && random.chance(0.08);
     return request;
   }
   request.kind = random.chance(0.8) ? BankRequest::Kind::remind : BankRequest::Kind::cancel;
@@ -283,7 +295,12 @@ void Bank::failed(Attempt attempt, const ReplyView& reply) {
   const bool fails = request.ending == BankRequest::Ending::throws ||
                      request.ending == BankRequest::Ending::refuses;
   if (by_handler && fails) return;
-  if (reply.error == Errc::cancelled && attempt.cancelled_at != kNever) {
+  if (reply.error == Errc::invalid_argument && request.unstorable)
+    return branch_.ledger.count("refused_requests");
+  if (refused_.contains(request.account) && info.retry != Retry::no &&
+      reply.text.starts_with("the database refused")) {
+    branch_.ledger.count("refused_bystanders");
+  } else if (reply.error == Errc::cancelled && attempt.cancelled_at != kNever) {
     branch_.ledger.count("cancelled_asks");
     attempt.patient = true;
   } else if (reply.error == Errc::unknown_outcome && request.has_operation() &&

@@ -22,6 +22,8 @@ class Bank {
   void add_worker();
   // Callers also send transfers as stored tells.
   void start_enqueueing() { enqueues_ = true; }
+  // Some requests, and all poison tells, make changes that the database refuses.
+  void start_refusals();
   // Every few seconds, a standby falls behind and is then promoted.
   void plan_failovers(Duration until);
   // No new requests; retries go on.
@@ -67,6 +69,7 @@ class Bank {
   Branch branch_;
   StoredTells stored_{branch_.books, branch_.ledger};
   bool enqueues_ = false;
+  std::set<std::size_t> refused_;  // accounts that have had a write refused
   int floods_left_ = 0;
   std::optional<Watchers> watchers_;
   std::map<std::uint64_t, Attempt> open_;

@@ -110,6 +110,16 @@ void Books::escaped(const char* what, std::size_t posting) {
 
 // --- the database ---
 
+bool Books::refuses(const store::EntityWrite& write) const {
+  const auto is_tainted = [this](const std::string& data) {
+    std::size_t at = unpack<PostingValue>(data).value().first;
+    while (!postings_[at].committed && !postings_[at].unstorable) at = postings_[at].parent;
+    return postings_[at].unstorable;
+  };
+  return std::ranges::any_of(write.events, is_tainted, &store::Event::data) ||
+         (write.state && write.state->data != nullptr && is_tainted(*write.state->data));
+}
+
 void Books::landed(const store::EntityWrite& write) {
   const std::size_t account = account_of(write.id);
   for (const store::Event& event : write.events) {

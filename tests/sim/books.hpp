@@ -36,6 +36,7 @@ struct BankRequest {
   bool retried = false;  // under an operation id, until its handler answers
   bool early = false;    // the handler ends before making its changes, instead of after
   bool enqueued = false;
+  bool unstorable = false;
 
   // Kept by the books.
   std::size_t posting = 0;   // the committed one
@@ -56,6 +57,7 @@ struct Posting {
   std::size_t cause = 0;   // the request, or the posting that sent the credit or set the reminder
   std::size_t part = 0;    // which credit of its cause
   std::int64_t change = 0;
+  bool unstorable = false;
 
   // Kept by the books.
   std::int64_t balance = 0;
@@ -101,6 +103,8 @@ class Books {
   void escaped(const char* what, std::size_t posting);
 
   // --- the database ---
+  // Whether the write has an unstorable posting, or builds on one.
+  [[nodiscard]] bool refuses(const store::EntityWrite& write) const;
   void landed(const store::EntityWrite& write);
   // See MemoryDatabase::detach_standby.
   std::function<void()> detach_standby();

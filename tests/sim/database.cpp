@@ -33,6 +33,14 @@ class Database::Audited final : public store::MemoryDatabase {
     const std::uint64_t owner = commit.shards.at(0).fence.owner;
     writer_ = owner != 0 ? owner : commit.writer;
     if (writer_ != commit.writer) owner_.ledger_.count("large_commits");
+    for (const store::ShardCommit& shard : commit.shards) {
+      for (const store::EntityWrite& write : shard.writes) {
+        if (!owner_.violates_ || !holds(shard.fence) || !owner_.violates_(shard.fence, write))
+          continue;
+        trace(writer_, "has a row refused in", shard.fence);
+        store::refuse_row(write.id + " violates a constraint");
+      }
+    }
     auto outcomes = MemoryDatabase::commit(commit);
     for (std::size_t i = 0; i < std::min(outcomes.size(), commit.shards.size()); ++i) {
       const store::ShardCommit& shard = commit.shards[i];

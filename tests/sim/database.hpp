@@ -34,6 +34,7 @@ class Database {
     std::function<void(const std::string& line)> trace{};
   };
   using Observer = std::function<void(const store::Fence&, const store::EntityWrite&)>;
+  using Constraint = std::function<bool(const store::Fence&, const store::EntityWrite&)>;
 
   Database(Config config, Events& events, Ledger& ledger);
 
@@ -43,6 +44,8 @@ class Database {
   [[nodiscard]] store::MemoryDatabase& data() const { return *data_; }
   // Sees each write at the moment it lands.
   void observe(Observer observer) { observer_ = std::move(observer); }
+  // A write for which this is true fails its whole commit.
+  void refuse_if(Constraint violates) { violates_ = std::move(violates); }
   void set_weather(int machine, const StoreWeather& weather);
   // True in the callback of a call: in a real node, that is a thread of the store.
   [[nodiscard]] bool answering() const { return answering_; }
@@ -61,6 +64,7 @@ class Database {
   Random random_;
   Duration latency_;
   Observer observer_;
+  Constraint violates_;
   bool answering_ = false;
   std::vector<StoreWeather> weather_;
   std::shared_ptr<store::MemoryDatabase> data_;

@@ -70,6 +70,15 @@ TEST(DurableSeeds, HoldWhenTheDatabaseRollsBack) {
   EXPECT_TRUE(report.activity.contains("lost_postings"));
 }
 
+TEST(DurableSeeds, HoldWhenTheDatabaseRefusesRows) {
+  RunOptions options = durable_seeds(15);
+  options.scenario.refusals = true;
+  const RunReport report = run_seeds(options, {});
+  EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
+  for (const char* what : {"refused_requests", "refused_bystanders", "dead_letters"})
+    EXPECT_TRUE(report.activity.contains(what)) << what;
+}
+
 TEST(DurableSeeds, HoldForWatchers) {
   RunOptions options = durable_seeds(15);
   options.scenario.watches = options.scenario.splits = true;

@@ -15,7 +15,8 @@ namespace shardbus::core {
 using Barrier = std::uint64_t;
 
 // Every output comes out exactly once, with its own barrier and in the order in which it was held.
-// Barriers may end in any order, because a commit can outlast the lease that it was sent under.
+// Only `take_if` changes that order. Barriers may end in any order, because a commit can outlast
+// the lease that it was sent under.
 template <class Output>
 class OutputQueue {
  public:
@@ -30,6 +31,15 @@ class OutputQueue {
     waiting_.erase(group);
     if (last_write_ == barrier) last_write_ = 0;
     return outputs;
+  }
+  // Takes some outputs early, because their part of the commit has ended.
+  template <class Predicate>
+  [[nodiscard]] List take_if(Barrier barrier, Predicate wanted) {
+    List& held = find(barrier)->outputs;
+    List taken;
+    for (Output& one : std::exchange(held, {}))
+      (wanted(one) ? taken : held).push_back(std::move(one));
+    return taken;
   }
 
   void on_write(Barrier commit) {

@@ -102,9 +102,10 @@ void TurnProtocol::note_discarded(std::uint64_t activation) {
 }
 
 // Its background work may go on, and send what it knows of the state.
-void TurnProtocol::await_last_commit(Worker& worker, std::uint64_t activation, EntityShard& shard) {
+void TurnProtocol::await_last_commit(Worker& worker, std::uint64_t activation, Sender ended) {
+  EntityShard& shard = *ended.shard;
   const core::Barrier commit = shard.output.queue.last_write();
-  if (commit == 0 || !committing_.emplace(activation, &shard).second) return;
+  if (commit == 0 || !committing_.emplace(activation, ended).second) return;
   ++worker.committing;
   const auto on_commit = [this, session = worker.session, activation](bool done) {
     committing_.erase(activation);
@@ -117,7 +118,7 @@ void TurnProtocol::await_last_commit(Worker& worker, std::uint64_t activation, E
     wire::encode(envelope, wire::Cancel{activation, true});
     sessions_.send_state(session, envelope);
   };
-  shard.output.queue.hold(commit, Send(on_commit));
+  shard.output.queue.hold(commit, HeldSend{on_commit, ended.source.entity});
 }
 
 void TurnProtocol::forget(const Cell& cell) {
@@ -209,7 +210,7 @@ TurnProtocol::Sender TurnProtocol::sender_of(std::uint64_t session,
   const WorkerActivation* const found = activations_.find(number);
   if (found == nullptr) {
     if (const auto ended = committing_.find(number); ended != committing_.end())
-      return {ended->second};
+      return ended->second;
     return {.discarded = fenced_.contains(number) || discarded_.contains(number)};
   }
   if (found->worker->session != session) return {};
@@ -350,9 +351,11 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
   } else if (turn.kind == Turn::Kind::activate && outcome != TurnOutcome::done) {
     outcome = TurnOutcome::inactive;
   }
-  const bool ends_durable = turn.kind == Turn::Kind::deactivate && turn.durable;
+  if (turn.kind != Turn::Kind::deactivate || !turn.durable)
+    return entities_.turns.submit(turn, result);
+  const Sender ended{.shard = turn.shard, .source = OutputSource::of(turn.cell->id())};
   entities_.turns.submit(turn, result);
-  if (ends_durable) await_last_commit(worker, sent.activation, *turn.shard);
+  await_last_commit(worker, sent.activation, ended);
 }
 
 void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request) {

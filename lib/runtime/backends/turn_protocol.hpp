@@ -42,6 +42,7 @@ class TurnProtocol {
     EntityShard* shard = nullptr;
     Cell* cell = nullptr;    // null with a shard: it has ended, and its last commit is open
     bool discarded = false;  // while its handler ran, or with changes that were not committed
+    OutputSource source{};   // if it has ended
   };
   [[nodiscard]] Sender sender_of(std::uint64_t session, const wire::Message& message) const;
   void on_worker_gone(std::uint64_t session);
@@ -66,7 +67,7 @@ class TurnProtocol {
   void complete(Worker& worker, Sent& sent, const wire::Completed::Entry& report);
   void unfence(std::uint64_t activation);
   void note_discarded(std::uint64_t activation);
-  void await_last_commit(Worker& worker, std::uint64_t activation, EntityShard& shard);
+  void await_last_commit(Worker& worker, std::uint64_t activation, Sender ended);
 
   DataContext& context_;
   Sessions& sessions_;
@@ -80,7 +81,7 @@ class TurnProtocol {
       sent_;                                               // by turn
   std::unordered_map<std::uint64_t, std::size_t> fenced_;  // abandoned turns, by activation
   std::set<std::uint64_t> discarded_;                      // the latest durable activations
-  std::map<std::uint64_t, EntityShard*> committing_;       // activations that have ended
+  std::map<std::uint64_t, Sender> committing_;             // activations that have ended
   std::map<std::uint64_t, std::uint64_t> first_invokes_;   // by session, as of `surveyed_`
   Time surveyed_{};
   wire::Invoke invoke_;  // these two are reused

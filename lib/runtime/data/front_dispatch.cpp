@@ -62,7 +62,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   const TurnProtocol::Sender sender = remote_.sender_of(session.number, message);
   if (sender.discarded) return refuse(session, message, Errc::not_ready, kMovedFromWorker);
   if (sender.shard == nullptr) return dispatch(session, message);
-  if (sender.cell == nullptr) return dispatch_after_commit(session, message, *sender.shard);
+  if (sender.cell == nullptr) return dispatch_after_commit(session, message, sender);
   const std::string headers = wire::with_from(message.headers, sender.shard->kind.info->name,
                                               sender.cell->id(), wire::kHeadersBytesMax);
   message.headers = headers;
@@ -73,7 +73,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
       if (turn->durable) turn->durable->asked = true;
     }
   }
-  dispatch_after_commit(session, message, *sender.shard);
+  dispatch_after_commit(session, message, sender);
 }
 
 [[gnu::noinline]] void FrontDispatch::refuse(FrontSession& session, const wire::Message& message,
@@ -84,7 +84,7 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
 
 [[gnu::noinline]] void FrontDispatch::dispatch_after_commit(FrontSession& session,
                                                             const wire::Message& message,
-                                                            EntityShard& sender) {
+                                                            const TurnProtocol::Sender& sender) {
   const QueueSize limit =
       message.kind == wire::Kind::tell ? context_.tell_limit() : context_.buffer_limit();
   if (gated_bytes_ >= limit.bytes)
@@ -109,7 +109,8 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
       return refuse(*worker, held, Errc::cancelled, {});
     committed ? dispatch(*worker, held) : refuse(*worker, held, Errc::not_ready, kNotCommitted);
   };
-  remote_.outputs().after_commit(sender.output, std::move(send));
+  const auto source = sender.cell != nullptr ? OutputSource::of(sender.cell->id()) : sender.source;
+  remote_.outputs().after_commit(sender.shard->output, source, std::move(send));
 }
 
 void FrontDispatch::dispatch(FrontSession& session, wire::Message& message) {

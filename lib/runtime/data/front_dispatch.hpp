@@ -53,7 +53,7 @@ class FrontDispatch {
   void refuse(FrontSession& session, const wire::Message& message, Errc code,
               std::string_view text);
   void dispatch_after_commit(FrontSession& session, const wire::Message& message,
-                             EntityShard& sender);
+                             const TurnProtocol::Sender& sender);
   void dispatch(FrontSession& session, wire::Message& message);
   void dispatch_tell(FrontSession& session, wire::Message& message, wire::Moved* moved);
   void keep_tell(wire::Message& message, std::uint64_t client);

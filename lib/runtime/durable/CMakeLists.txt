@@ -2,4 +2,5 @@ shardbus_module(data
   SOURCES committer.cpp due_scan.cpp durable_runtime.cpp
   durable_table.cpp leases.cpp loader.cpp operation_index.cpp outbox.cpp
   queue_entity.cpp queue_gate.cpp queue_pacer.cpp receiver_windows.cpp reminders.cpp
+  refused_writes.cpp
   patch_log.cpp store_link.cpp store_watch.cpp stored_history.cpp turn_recorder.cpp)

@@ -2,6 +2,20 @@
 
 namespace shardbus::runtime {
 
+namespace {
+
+std::size_t writes_of(const store::Commit& commit) {
+  std::size_t writes = 0;
+  for (const store::ShardCommit& shard : commit.shards) writes += shard.writes.size();
+  return writes;
+}
+
+void take_back(Batch& batch, const store::ShardCommit& sent) {
+  batch.writes.insert(batch.writes.begin(), sent.writes.begin(), sent.writes.end());
+}
+
+}  // namespace
+
 void Committer::step() {
   if (next_deadline() > context_.now) return;
   if (commit_ == nullptr) gather();
@@ -12,6 +26,19 @@ void Committer::gather() {
   // A store recognises only a writer's last commit, so each lane is a writer.
   store::Commit commit{
       context_.self().value ^ static_cast<std::uint64_t>(lane_), ++numbers_, {}, true};
+  resending_.empty() ? take_new(commit) : take_part(commit);
+  if (!batches_.empty()) commit_ = std::make_shared<store::Commit>(std::move(commit));
+  began_ = context_.now;
+  sent_ = context_.exact_time();
+  in_doubt_ = false;
+  if (small_ != nullptr) small_busy_ = small_->busy_time();
+  if (small_ != nullptr || commit_ == nullptr) return;
+  parts_.dispatcher.commit_window(database_).on_sent();
+  parts_.dispatcher.on_commits_changed();
+}
+
+void Committer::take_new(store::Commit& commit) {
+  search_ = {};
   // Turns that were in progress may have gone far beyond the limit.
   const std::vector<DurableShard*> shards =
       parts_.table.take_batched(database_, lane_, context_.config.buffered_bytes);
@@ -24,14 +51,26 @@ void Committer::gather() {
     commit.shards.push_back({shard->fence(), std::move(batch->writes), batch->release});
     batches_.push_back(std::move(batch));
   }
-  if (!batches_.empty()) commit_ = std::make_shared<store::Commit>(std::move(commit));
-  began_ = context_.now;
-  sent_ = context_.exact_time();
-  in_doubt_ = false;
-  if (small_ != nullptr) small_busy_ = small_->busy_time();
-  if (small_ != nullptr || commit_ == nullptr) return;
-  parts_.dispatcher.commit_window(database_).on_sent();
-  parts_.dispatcher.on_commits_changed();
+}
+
+// Entities are independent of each other, so even one shard's writes may be committed apart.
+void Committer::take_part(store::Commit& commit) {
+  for (std::size_t left = search_.limit(); left > 0 && !resending_.empty();) {
+    auto [batch, fence] = std::move(resending_.front());
+    resending_.pop_front();
+    if (batch->shard.sent != batch.get()) {
+      parts_.table.end(*batch, Errc::stale_owner, Leases::kEnded);
+      continue;
+    }
+    std::vector<store::EntityWrite>& rest = batch->writes;
+    const auto end = rest.begin() + static_cast<std::ptrdiff_t>(std::min(left, rest.size()));
+    std::vector<store::EntityWrite> part(std::move_iterator(rest.begin()), std::move_iterator{end});
+    rest.erase(rest.begin(), end);
+    left -= part.size();
+    commit.shards.push_back({std::move(fence), std::move(part), batch->release && rest.empty()});
+    batches_.push_back(std::move(batch));
+  }
+  parts_.entities.unpause(Pause::no_credit);
 }
 
 // Both lanes share the database's log and processors. So the large one rests in proportion to the
@@ -74,12 +113,13 @@ void Committer::send() {
     result ? on_outcomes(*result) : on_failure(result.error());
     parts_.entities.unpause(Pause::no_credit);
   };
-  parts_.link.database(database_)->commit(commit_, parts_.link.then(database_, done));
+  parts_.link.database(database_)->commit(commit_, parts_.link.after_commit(database_, done));
 }
 
 // The store recognises a repeated commit, so a retry also finds out an unknown outcome.
 void Committer::on_failure(const Status& error) {
   in_doubt_ = in_doubt_ || error_info(error.code()).may_have_happened;
+  if (error.cause() == kCauseRowRefused) return on_refusal(error);
   const Time until =
       std::min(began_, parts_.link.failing_since(database_)) + context_.config.store.timeout;
   const bool damaged = error.code() == Errc::store_corrupt;
@@ -104,17 +144,45 @@ void Committer::on_failure(const Status& error) {
   }
 }
 
+void Committer::on_refusal(const Status& error) {
+  const std::size_t writes = writes_of(*commit_);
+  const std::string why = "the commit failed: " + error.text();
+  // An earlier attempt could still land between the parts, which only a new epoch prevents.
+  if (in_doubt_ || writes == 0) {
+    context_.count(Count::commit_failures);
+    for (const auto& batch : batches_)
+      discard(*batch, in_doubt_ ? Errc::unknown_outcome : Errc::store_unavailable, why);
+    return finish(0);
+  }
+  const bool found = search_.on_refused(writes);
+  for (std::size_t i = batches_.size(); i-- > 0;) {
+    Batch& batch = *batches_[i];
+    const store::ShardCommit& sent = commit_->shards[i];
+    take_back(batch, sent);
+    const bool blamed = found && !sent.writes.empty() && batch.shard.sent == &batch;
+    if (blamed && !parts_.refusals.roll_back(batch, error)) {
+      context_.count(Count::commit_failures);
+      discard(batch, Errc::store_unavailable, why);
+    } else {
+      resending_.push_front({std::move(batches_[i]), sent.fence});
+    }
+  }
+  finish(0);
+}
+
 void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
   context_.count(Count::commits);
   context_.meters.commit.add(context_.exact_time() - sent_);
-  std::uint64_t writes = 0;
-  for (const store::ShardCommit& shard : commit_->shards) writes += shard.writes.size();
+  const std::uint64_t writes = writes_of(*commit_);
+  search_.on_committed(writes);
   context_.meters.count_batch(writes);
   for (std::size_t i = 0; i < batches_.size(); ++i) {
     Batch& batch = *batches_[i];
     if (outcomes.at(i) == store::Outcome::committed) {
       failing_ = failing_ && batch.records.empty();
       release(batch, commit_->shards[i]);
+      if (!batch.writes.empty())
+        resending_.push_front({std::move(batches_[i]), commit_->shards[i].fence});
       continue;
     }
     if (outcomes[i] == store::Outcome::stale && batch.shard.sent == &batch &&
@@ -133,8 +201,10 @@ void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
 // The lease may have been lost since; the replies are true all the same.
 void Committer::release(Batch& batch, const store::ShardCommit& committed) {
   const bool current = batch.shard.sent == &batch;
-  if (current) batch.shard.sent = nullptr;
-  if (current && std::exchange(batch.shard.passed_over, false)) parts_.table.queue(batch.shard);
+  const bool whole = batch.writes.empty();
+  if (current && whole) batch.shard.sent = nullptr;
+  if (current && whole && std::exchange(batch.shard.passed_over, false))
+    parts_.table.queue(batch.shard);
   context_.count(Count::commit_writes, committed.writes.size());
   for (std::size_t i = 0; current && i < committed.writes.size(); ++i) {
     Record& record = *batch.records[i].lock();
@@ -146,9 +216,14 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
     if (cell == nullptr) {
       parts_.table.may_evict(record);
     } else if (cell->phase() == core::Phase::inactive ||
-               (context_.config.test != nullptr && cell->work != nullptr)) {
+               ((context_.config.test != nullptr || record.isolated) && cell->work != nullptr)) {
       parts_.entities.schedule(*cell->work);  // it may be waiting to read these events
     }
+  }
+  if (!whole) {
+    batch.records.erase(batch.records.begin(),
+                        batch.records.begin() + std::ssize(committed.writes));
+    return parts_.refusals.release(batch, committed.writes);
   }
   parts_.table.end(batch, Errc::ok);
   if (current && committed.release) parts_.leases.on_released(batch.shard);
@@ -157,7 +232,7 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
 // Nothing of it was stored. If the shard has moved, its lease went along and nobody need notice.
 void Committer::bounce(std::unique_ptr<Batch> batch, const store::ShardCommit& refused) {
   DurableShard& shard = batch->shard;
-  batch->writes = refused.writes;
+  take_back(*batch, refused);
   shard.bounced = std::move(batch);
   const bool followed = shard.database != database_ || shard.epoch != refused.fence.epoch;
   followed ? parts_.table.queue(shard) : parts_.leases.on_stale(shard);
@@ -173,6 +248,7 @@ void Committer::discard(Batch& batch, Errc code, const std::string& why) {
 
 void Committer::abandon(std::string_view why) {
   for (const auto& batch : batches_) parts_.table.end(*batch, Errc::unknown_outcome, why);
+  for (const Resend& one : resending_) parts_.table.end(*one.batch, Errc::not_ready, why);
   for (const DurableShard& shard : parts_.table.shards()) {
     for (Batch* const batch : {shard.bounced.get(), shard.open.get()}) {
       if (batch != nullptr && shard.database == database_)

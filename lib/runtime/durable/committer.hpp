@@ -1,12 +1,15 @@
 // Group commit in one lane of one database: one commit is in flight, and the next takes everything
-// that accumulated meanwhile.
+// that accumulated meanwhile. If the database refuses some of its rows, it is sent again in parts.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <vector>
 
+#include "core/output/bisection.hpp"
 #include "runtime/durable/leases.hpp"
 #include "runtime/durable/outbox.hpp"
+#include "runtime/durable/refused_writes.hpp"
 
 namespace shardbus::runtime {
 
@@ -19,6 +22,7 @@ class Committer {
     Leases& leases;
     Outbox& outbox;
     Dispatcher& dispatcher;
+    RefusedWrites& refusals;
   };
   // With `small`, the committer of that lane, this one has the large lane.
   Committer(DataContext& context, Parts parts, std::uint32_t database,
@@ -31,23 +35,32 @@ class Committer {
 
   void step();
   [[nodiscard]] Time next_deadline() const {
+    if (commit_ == nullptr && !resending_.empty()) return context_.now;
     if (commit_ != nullptr || !parts_.table.has_batches(database_, lane_)) return retry_at_;
     return rest_until_ <= context_.now || parts_.table.full(database_) ? context_.now : rest_until_;
   }
-  [[nodiscard]] bool idle() const { return commit_ == nullptr; }
+  [[nodiscard]] bool idle() const { return commit_ == nullptr && resending_.empty(); }
   // The node stops: answers everything that is held.
   void abandon(std::string_view why);
 
  private:
+  struct Resend {
+    std::unique_ptr<Batch> batch;
+    store::Fence fence;
+  };
+
   void gather();
+  void take_new(store::Commit& commit);
+  void take_part(store::Commit& commit);
   std::unique_ptr<Batch> take(DurableShard& shard);
   void send();
   void finish(std::uint64_t rows);
   // For how long it has had a commit in flight, in all.
   [[nodiscard]] Duration busy_time() const {
-    return idle() ? busy_ : busy_ + (context_.now - began_);
+    return commit_ == nullptr ? busy_ : busy_ + (context_.now - began_);
   }
   void on_failure(const Status& error);
+  void on_refusal(const Status& error);
   void on_outcomes(const std::vector<store::Outcome>& outcomes);
   void release(Batch& batch, const store::ShardCommit& committed);
   void bounce(std::unique_ptr<Batch> batch, const store::ShardCommit& refused);
@@ -63,6 +76,8 @@ class Committer {
   Time rest_until_{};
   std::shared_ptr<store::Commit> commit_;
   std::vector<std::unique_ptr<Batch>> batches_;  // of its shards
+  std::deque<Resend> resending_;                 // what is left of a refused commit
+  core::Bisection search_;
   std::uint64_t numbers_ = 0;
   Time began_{};
   Time sent_{};  // for the first time; `began_` is only the time of the pass

@@ -48,14 +48,15 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
       leases_(entities_, links, link_, table_),
       watch_(context_, catalog, link_, leases_),
       loader_(read_parts()),
+      refusals_(entities_, loader_),
       recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
                            outbox_, reminders_, loader_}) {
   add_databases();
 }
 
 void DurableRuntime::add_databases() {
-  const Committer::Parts parts{entities_.table, link_,   table_,
-                               leases_,         outbox_, entities_.dispatcher};
+  const Committer::Parts parts{entities_.table,      link_,    table_, leases_, outbox_,
+                               entities_.dispatcher, refusals_};
   for (auto next = static_cast<std::uint32_t>(scans_.size()); next < table_.databases(); ++next) {
     scans_.emplace_back(read_parts(), loader_, next);
     const Committer& small = committers_.emplace_back(context_, parts, next);
@@ -159,7 +160,8 @@ void DurableRuntime::after_save(EntityShard& shard, const ActivationName& sender
   const Cell* const cell = active_cell(durable, sender);
   if (cell == nullptr || shard.kind.behaviour.persistence != Persistence::state ||
       (cell->work != nullptr && !cell->work->turns.empty()))
-    return entities_.outputs.after_commit(shard.output, std::move(send));
+    return entities_.outputs.after_commit(shard.output, OutputSource::of(sender.id, sender.number),
+                                          std::move(send));
   durable.late_sends[sender.id].push_back(std::move(send));
   entities_.request_save(shard, *cell);
   if (shard.draining()) return;
@@ -177,7 +179,8 @@ void DurableRuntime::release_sends(EntityShard& shard, std::string_view id, bool
   if (found == waiting.end()) return;
   const auto taken = waiting.extract(found);
   for (Send& send : taken.mapped())
-    saved ? entities_.outputs.after_commit(shard.output, std::move(send)) : send(false);
+    saved ? entities_.outputs.after_commit(shard.output, OutputSource::of(id), std::move(send))
+          : send(false);
 }
 
 Pause DurableRuntime::check(EntityShard& shard) {
@@ -274,8 +277,10 @@ bool DurableRuntime::give_up_waiting(const std::string& type, const ReplyAddress
     if (taken.items == 0) continue;
     OwnedReply count;
     wire::Writer(count.data).uint(taken.items);
-    entities_.outputs.submit(shard.entities.output, table_.batch(shard).barrier,
-                             late_reply(to, std::move(count)));
+    entities_.outputs.after_commit(shard.entities.output, {}, [this, to, count](bool committed) {
+      entities_.calls.answer(
+          to, committed ? count.view() : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
+    });
     return true;
   }
   return false;

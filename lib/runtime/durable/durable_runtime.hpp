@@ -50,11 +50,13 @@ class DurableRuntime final : public DurablePort {
   Pause check(EntityShard& shard) override;
   Obstacle obstacle(EntityShard& shard) override;
   bool prepare(Work& work, const Letter* letter) override {
-    return loader_.prepare(record_of(work), work, letter);
+    Record& record = record_of(work);
+    return loader_.prepare(record, work, letter) && refusals_.admit(record, work, letter);
   }
   bool has_open_write(const Work& work) override {
     return record_of(work).write != Record::kNoWrite;
   }
+  bool is_isolated(const Work& work) override { return record_of(work).isolated; }
   bool is_stored(const Work& work) override { return record_of(work).is_stored(); }
   std::uint32_t stored_version(const Work& work) override { return record_of(work).version; }
   CallHistory& history(Work& work) override { return table_.history(record_of(work)); }
@@ -87,6 +89,7 @@ class DurableRuntime final : public DurablePort {
   Leases leases_;
   StoreWatch watch_;
   Loader loader_;
+  RefusedWrites refusals_;
   std::deque<DueScan> scans_;         // by database
   std::deque<Committer> committers_;  // by database and lane
   TurnRecorder recorder_;

@@ -22,6 +22,7 @@ StoredHistory& DurableTable::history(Record& record, const std::vector<std::stri
 }
 
 void DurableTable::hold(Record& record, CallPtr call) {
+  if (call->ran_before) call->entity = record.id;
   if (!call->operation.empty()) history(record).write(*call);
   Batch& open = batch(record.shard);
   open.usage.add(1, sizeof(Call) + (call->reply ? call->reply->data.size() : 0) +
@@ -122,6 +123,20 @@ store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
   }
   open.usage.add(0, bytes);
   return open.writes[record.write];
+}
+
+void DurableTable::forget(Record& record) {
+  DurableShard& shard = record.shard;
+  if (record.write != Record::kNoWrite) {
+    Batch& open = *shard.open;
+    std::swap(open.writes[record.write], open.writes.back());
+    std::swap(open.records[record.write], open.records.back());
+    open.records[record.write].lock()->write = record.write;
+    open.writes.pop_back();
+    open.records.pop_back();
+  }
+  shard.last_found = nullptr;
+  shard.records.erase(shard.records.find(record.id));
 }
 
 // A commit removes before it adds, so a copy that the open write adds has to go too.

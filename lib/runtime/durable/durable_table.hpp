@@ -103,6 +103,7 @@ struct Record : std::enable_shared_from_this<Record> {
   bool shed = false;        // it stays for its mail, without its state
   bool spoiled = false;     // the active object has changes that must not be stored
   bool reindexing = false;  // it was activated for `$view`, and has had no other message
+  bool isolated = false;    // its next message waits for a new write; see RefusedWrites
   std::unique_ptr<Draft> draft;
   std::shared_ptr<GuardedObject> object;  // if it is active in this process
   std::shared_ptr<StoredHistory> history;
@@ -123,8 +124,8 @@ struct Batch {
   Batch(DurableShard& of, Usage& total) : shard(of), usage(total) {}
 
   DurableShard& shard;
-  std::vector<store::EntityWrite> writes;  // until it is sent
-  Cached<std::weak_ptr<Record>> records;   // of the writes
+  std::vector<store::EntityWrite> writes;  // those that are not in flight
+  Cached<std::weak_ptr<Record>> records;   // of those in flight, and then of these
   core::Barrier barrier = 0;               // of the output that waits for it; 0 once that has ended
   UsageShare usage;
   bool release = false;  // it ends the lease
@@ -205,6 +206,8 @@ class DurableTable {
   // Has `evict` look at the record.
   void may_evict(Record& record) { idle_.push_back(record.weak_from_this()); }
   void evict();
+  // Ends the record, and takes its write out of the open batch. No other write of it may be open.
+  static void forget(Record& record);
 
   // Both put the shard into the next commit. `bytes`: what the caller adds to the write.
   Batch& batch(DurableShard& shard);

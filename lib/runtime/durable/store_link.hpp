@@ -36,6 +36,17 @@ class StoreLink {
         });
   }
 
+  // Likewise for a commit. A database that refuses its rows is not failing.
+  template <class Handle>
+  auto after_commit(std::uint32_t database, Handle handle) {
+    return completions_->into_pass(
+        [this, database, handle = std::move(handle)](auto result) mutable {
+          const bool works = result || result.error().cause() == kCauseRowRefused;
+          works ? on_success(database) : on_failure(database, result.error());
+          handle(std::move(result));
+        });
+  }
+
   // The error of the database's last call; empty if that succeeded.
   [[nodiscard]] const std::string& failure(std::uint32_t database) const;
   [[nodiscard]] Time failing_since(std::uint32_t database) const;

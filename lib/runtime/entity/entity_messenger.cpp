@@ -57,6 +57,12 @@ Status EntityMessenger::check_room() const {
                                                      : Status(Errc::overloaded, kCommitBacklog);
 }
 
+OutputSource EntityMessenger::source() const {
+  if (turn() != nullptr) return OutputSource::of(handler()->context.id(), turn()->activation);
+  if (started_by() == nullptr) return {};
+  return OutputSource::of(started_by()->owner().id, started_by()->owner().number);
+}
+
 void EntityMessenger::after_commit(std::size_t bytes, Send send) {
   // A node that stops destroys its waiting work, and the sender must still hear of that.
   const auto finish = [self = shared_from_this(), bytes](Send* waiting) {
@@ -67,12 +73,12 @@ void EntityMessenger::after_commit(std::size_t bytes, Send send) {
   inlet_->bytes += bytes;
   const std::shared_ptr<Send> waiting(new Send(std::move(send)), finish);
   auto owner = started_by() == nullptr ? std::nullopt : started_by()->unsaved_owner();
-  inlet_->completions->post([this, waiting, owner = std::move(owner)] {
+  inlet_->completions->post([this, waiting, from = source(), owner = std::move(owner)] {
     Send go = [this, waiting](bool committed) {
       (void)failure_of([&] { std::exchange(*waiting, {})(committed && is_open()); });
     };
     owner ? shard_.kind.durable->after_save(shard_, *owner, std::move(go))
-          : inlet_->outputs.after_commit(shard_.output, std::move(go));
+          : inlet_->outputs.after_commit(shard_.output, from, std::move(go));
   });
 }
 
@@ -161,12 +167,13 @@ Status EntityMessenger::answer(const ReplyAddress& to, const ReplyView& reply) {
     running->result.changes.replies.push_back({to, std::move(owned)});
     return {};
   }
-  inlet_->completions->post([this, self = shared_from_this(), to, owned = std::move(owned)] {
-    inlet_->outputs.after_commit(shard_.output, [self, to, owned](bool committed) {
-      (void)self->send_reply(
-          to, committed ? owned.view() : ReplyView{Errc::unknown_outcome, kNotCommitted, {}});
-    });
-  });
+  inlet_->completions->post(
+      [this, self = shared_from_this(), to, from = source(), owned = std::move(owned)] {
+        inlet_->outputs.after_commit(shard_.output, from, [self, to, owned](bool committed) {
+          (void)self->send_reply(
+              to, committed ? owned.view() : ReplyView{Errc::unknown_outcome, kNotCommitted, {}});
+        });
+      });
   return {};
 }
 

@@ -10,10 +10,13 @@ CallPtr late_reply(const ReplyAddress& to, OwnedReply reply) {
   return call;
 }
 
-void Outputs::after_commit(ShardOutput& shard, Send send) {
+void Outputs::after_commit(ShardOutput& shard, OutputSource source, Send send) {
   shard.calls_out = true;
+  const auto refused = shard.refused.find(source.entity);
+  if (closed_ || (refused != shard.refused.end() && source.activation <= refused->second))
+    return send(false);
   const core::Barrier commit = shard.queue.last_write();
-  closed_ || commit == 0 ? send(!closed_) : shard.queue.hold(commit, std::move(send));
+  commit == 0 ? send(true) : shard.queue.hold(commit, HeldSend{std::move(send), source.entity});
 }
 
 void Outputs::after_lease_check(const ReplyAddress& to, const ReplyView& reply) {
@@ -31,7 +34,7 @@ void Outputs::end(ShardOutput& shard, core::Barrier barrier, Errc code, std::str
     if (const CallPtr* const call = std::get_if<CallPtr>(&output)) {
       code == Errc::ok ? calls_.release(*call) : calls_.fail(**call, code, why);
     } else {
-      std::get<Send>(output)(code == Errc::ok);
+      std::get<HeldSend>(output).send(code == Errc::ok);
     }
   }
 }

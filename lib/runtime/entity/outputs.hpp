@@ -1,8 +1,10 @@
 // Holds and releases the output of all entities, whether they run here or in a worker.
 #pragma once
 
+#include <map>
 #include <variant>
 
+#include "base/hash.hpp"
 #include "core/output/output_queue.hpp"
 #include "runtime/calls/calls.hpp"
 
@@ -16,11 +18,28 @@ inline constexpr const char* kCommitBacklog =
 
 // Sends a message, or with false refuses it.
 using Send = UniqueFunction<void(bool)>;
-using Output = std::variant<CallPtr, Send>;
+
+// Whose changes a message may reveal.
+struct OutputSource {
+  static OutputSource of(std::string_view id, std::uint64_t activation = UINT64_MAX) {
+    return {fnv1a64(id) | 1U, activation};
+  }
+
+  std::uint64_t entity = 0;               // a hash of its id; 0: any entity of the shard
+  std::uint64_t activation = UINT64_MAX;  // see ActivationName; by default the current one
+};
+
+struct HeldSend {
+  Send send;
+  std::uint64_t entity = 0;  // see OutputSource
+};
+using Output = std::variant<CallPtr, HeldSend>;
 
 struct ShardOutput {
   core::OutputQueue<Output> queue;
   bool calls_out = false;  // its handlers send messages that no rollback takes back
+  // By OutputSource::entity: the last activation whose changes the database has refused.
+  std::map<std::uint64_t, std::uint64_t> refused;
 };
 
 // Nothing that could reveal a write leaves before that write is committed, and no reply of a strict
@@ -34,12 +53,12 @@ class Outputs {
     commit == 0 ? calls_.release(call) : shard.queue.hold(commit, std::move(call));
   }
   // Waits for the writes of the shard's finished turns, if there are any.
-  void after_commit(ShardOutput& shard, Send send);
+  void after_commit(ShardOutput& shard, OutputSource source, Send send);
   // Waits until just before the flush, because the process may pause in between.
   void after_lease_check(const ReplyAddress& to, const ReplyView& reply);
   // Runs behind the replies that wait for that check.
   void after_replies(Send send) {
-    check_ == 0 ? send(true) : strict_.queue.hold(check_, std::move(send));
+    check_ == 0 ? send(true) : strict_.queue.hold(check_, HeldSend{std::move(send)});
   }
 
   // Releases what waits for the barrier, or fails it if `code` is an error.

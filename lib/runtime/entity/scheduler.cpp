@@ -447,12 +447,16 @@ bool Scheduler::invoke(Work& work, Letter& letter) {
     return false;
   }
   std::size_t bytes = letter.bytes;
+  const auto is_isolated = [&] {
+    return shard.kind.durable != nullptr && shard.kind.durable->is_isolated(work);
+  };
   while (batches && letters.size() < letter.traits.batch && !work.mailbox.empty()) {
     Letter& next = *work.mailbox.front();
     bytes += next.bytes + kLetterOverhead;
     if (next.message().method != letter.message().method) break;
     if (runs_alone(shard, letter.traits) || runs_alone(shard, next.traits)) break;
-    if (!is_prepared(work, &next) || is_repeat(work, next) || replies_.holds(next)) break;
+    if (is_isolated() || !is_prepared(work, &next) || is_isolated()) break;
+    if (is_repeat(work, next) || replies_.holds(next)) break;
     if (!shard.backend->may_batch(shard, bytes)) break;
     take(work, next, letters);
   }

@@ -47,6 +47,8 @@ class DurablePort {
   virtual bool prepare(Work& work, const Letter* letter) = 0;
   // These four are for a prepared entity.
   virtual bool has_open_write(const Work& work) = 0;
+  // Whether the message that was prepared last must not share its turn.
+  virtual bool is_isolated(const Work& work) = 0;
   virtual bool is_stored(const Work& work) = 0;
   virtual std::uint32_t stored_version(const Work& work) = 0;
   virtual CallHistory& history(Work& work) = 0;

@@ -40,6 +40,7 @@ class TurnWork final : public Messenger, public std::enable_shared_from_this<Tur
   void collect(Changes& changes, bool last);
   void undo() { undone_ = true; }
   [[nodiscard]] bool is_undone() const { return undone_; }
+  [[nodiscard]] const ActivationName& owner() const { return owner_; }
   // Its entity, if a callback may have changed that since it was last saved.
   [[nodiscard]] std::optional<ActivationName> unsaved_owner() const {
     return object_->disturbed ? std::optional(owner_) : std::nullopt;

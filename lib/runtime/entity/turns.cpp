@@ -375,6 +375,7 @@ void Turns::drop_expired(std::unique_ptr<Letter> letter) {
 // A durable entity's hook may have changed it.
 void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, bool changed) {
   const ReplyAddress caller = letter->reply_address(context_.self());
+  const OutputSource source = OutputSource::of(letter->message().id);
   parts_.tracer.end(*letter, Time{}, {});
   parts_.table.recycle(std::move(letter));
   if (!caller.valid()) return;
@@ -383,7 +384,8 @@ void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, b
                                     ? ReplyView{Errc::ok, {}, changed ? "\xc3" : "\xc2"}
                                     : ReplyView{Errc::unknown_outcome, "the commit failed", {}});
   };
-  shard.kind.durable != nullptr ? parts_.outputs.after_commit(shard.output, answer) : answer(true);
+  shard.kind.durable != nullptr ? parts_.outputs.after_commit(shard.output, source, answer)
+                                : answer(true);
 }
 
 }  // namespace shardbus::runtime

@@ -284,6 +284,8 @@ void Connection::check(const PGresult* result) {
   if (in_classes(state_, {"XX001", "XX002"})) fail(Errc::store_corrupt, text);
   if (state_ == "SB002")
     throw ResultError(Status(Errc::store_unavailable, text).with_cause(kCauseShardMoved));
+  // Invalid data, a constraint, a limit such as an index's row size, or a trigger's exception.
+  if (in_classes(state_, {"22", "23", "54", "P0"})) refuse_row(text);
   // The server has turned read-only, or lost the schema. Connecting again finds the primary, or
   // says what is wrong.
   if (in_classes(state_, {"25", "3F", "42883", "42P01", "42704", "0A", "XX", "SB003"})) close();

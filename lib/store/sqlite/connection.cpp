@@ -138,6 +138,9 @@ void Connection::raise(int code) const {
     case SQLITE_NOTADB:
     case SQLITE_ERROR:  // Our statements are fixed, so the schema is not ours.
       fail(Errc::store_corrupt, text + "; check the path, or restore a backup");
+    case SQLITE_CONSTRAINT:
+    case SQLITE_TOOBIG:
+      refuse_row(text);
     case SQLITE_FULL:
       fail(Errc::store_unavailable, text + "; free some space");
     case SQLITE_BUSY:
