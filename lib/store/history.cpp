@@ -11,25 +11,52 @@ namespace {
 // Writers are pruned after a day, so a commit is passed on, and then required, for less than half.
 constexpr std::int64_t kSharedMs = 11LL * 3'600'000;
 
+std::uint64_t last_commit(const History::Server& server, std::uint64_t writer) {
+  const auto found = server.commits.find(writer);
+  return found == server.commits.end() ? 0 : found->second;
+}
+
 }  // namespace
 
 History::History()
     : History(std::uint64_t{std::random_device()()} << 21U ^ std::random_device()()) {}
 
+bool History::Server::includes(const Server& other) const {
+  return std::ranges::all_of(other.times_ms, [&](const auto& one) {
+    const std::uint64_t own = last_commit(*this, one.first);
+    return own >= last_commit(other, one.first) || (own == 0 && one.second < pruned_before_ms);
+  });
+}
+
+bool History::lacks(const Server& server, std::uint64_t writer, const Acknowledged& last) const {
+  const std::uint64_t stored = last_commit(server, writer);
+  if (stored >= last.number || (!last.foreign && last_commit(server, renewer_) > last.renewals))
+    return false;
+  return stored != 0 || last.time_ms - (last.foreign ? kSharedMs : 0) >= server.pruned_before_ms;
+}
+
+History::Verdict History::judge_contents(const Server& server) {
+  for (const ServerMark& other : others_) {
+    if (other.reached && other.system != server.system) return Verdict::former_in_use;
+    if (last_commit(server, other.writer) < other.commit) return Verdict::commits_missing;
+  }
+  const auto is_missing = [&](const auto& one) { return lacks(server, one.first, one.second); };
+  if (std::ranges::any_of(acknowledged_, is_missing) || !server.includes(admitted_))
+    return Verdict::commits_missing;
+  run_ = 0;  // A commit that the former server confirms from now on would be missing.
+  return Verdict::successor;
+}
+
 History::Verdict History::admit(const Server& server) {
   const std::lock_guard lock(mutex_);
   if (server.run == run_) return Verdict::intact;
+  if (server.system != 0 && admitted_.system != 0 && server.system != admitted_.system &&
+      acceptance_of(server.timeline) == acceptance_of(timeline_))
+    return judge_contents(server);
   if (server.timeline < std::max(timeline_, required_)) return Verdict::former_primary;
-  const auto stored = [&server](std::uint64_t writer) {
-    const auto found = server.commits.find(writer);
-    return found == server.commits.end() ? 0 : found->second;
-  };
   bool lost_commits = false;
   for (const auto& [writer, last] : acknowledged_) {
-    if (stored(writer) >= last.number || (!last.foreign && stored(renewer_) > last.renewals))
-      continue;
-    const std::int64_t written_ms = last.time_ms - (last.foreign ? kSharedMs : 0);
-    if (stored(writer) == 0 && written_ms < server.pruned_before_ms) continue;
+    if (!lacks(server, writer, last)) continue;
     if (server.timeline == timeline_) {
       witness_ = writer;
       return Verdict::commits_missing;
@@ -37,6 +64,7 @@ History::Verdict History::admit(const Server& server) {
     lost_commits = lost_commits || (writer != renewer_ && !last.foreign);
   }
   run_ = server.run;
+  admitted_ = server;
   witness_ = renewer_;
   const std::uint64_t before = std::exchange(timeline_, server.timeline);
   if (before == 0 || before == timeline_) return Verdict::intact;
@@ -56,6 +84,11 @@ void History::require(const Timeline& seen, std::int64_t now_ms) {
   run_ = 0;  // The server is examined again.
 }
 
+void History::set_others(std::vector<ServerMark> marks) {
+  const std::lock_guard lock(mutex_);
+  others_ = std::move(marks);
+}
+
 bool History::acknowledge(std::uint64_t run, std::uint64_t writer, std::uint64_t number,
                           std::int64_t now_ms) {
   constexpr std::size_t kWritersMax = 256;
@@ -67,6 +100,7 @@ bool History::acknowledge(std::uint64_t run, std::uint64_t writer, std::uint64_t
   }
   Acknowledged& last = acknowledged_[writer];
   last = {std::max(last.number, number), renewals_, now_ms};
+  last_writer_ = writer;
   return true;
 }
 
@@ -86,6 +120,17 @@ Timeline History::timeline(std::int64_t now_ms) const {
   if (last == acknowledged_.end() || last->second.time_ms < now_ms - kSharedMs)
     return {0, timeline_};
   return {0, timeline_, witness_, last->second.number};
+}
+
+ServerMark History::mark(bool reached, std::int64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  ServerMark own{0, admitted_.system, admitted_.run >> 11U, reached};
+  const auto last = acknowledged_.find(last_writer_);
+  if (!reached && last != acknowledged_.end() && last->second.time_ms >= now_ms - kSharedMs) {
+    own.writer = last_writer_;
+    own.commit = last->second.number;
+  }
+  return own;
 }
 
 std::uint64_t History::rollbacks() const {

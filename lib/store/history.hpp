@@ -5,6 +5,7 @@
 #include <map>
 #include <mutex>
 
+#include "base/model/server_mark.hpp"
 #include "shardbus/store_records.hpp"
 
 namespace shardbus::store {
@@ -12,6 +13,9 @@ namespace shardbus::store {
 // A *run* is a span in which one server cannot have lost a commit. Calls are valid only in the run
 // that was admitted last. A new one is admitted if it is on a later timeline, or on the same one
 // with everything that was acknowledged. So no commit disappears within a timeline.
+//
+// Promotions order only the servers of one *system*. A dump, a logical replica or an upgraded
+// server is another, and is judged by its contents, unless it has a later acceptance.
 //
 // Threads: safe from any.
 class History {
@@ -22,14 +26,24 @@ class History {
     std::map<std::uint64_t, std::uint64_t> commits{};  // the last number of each writer
     // Writers that were last heard of before this may have been removed from `commits`.
     std::int64_t pruned_before_ms = 0;
+    std::uint64_t system = 0;                          // see ServerMark
+    std::map<std::uint64_t, std::int64_t> times_ms{};  // of `commits`
+
+    // Whether it has every commit of the other, apart from those that it may have pruned.
+    [[nodiscard]] bool includes(const Server& other) const;
   };
   enum class Verdict : std::uint8_t {
     intact,
     failed_over,
     rolled_back,
-    former_primary,  // this and the next are not admitted
+    former_primary,  // this and the rest are not admitted
     commits_missing,
+    former_in_use,  // it is of another system, and a member still uses the former
+    successor,      // it is of another system, and is admitted once it has a later acceptance
   };
+
+  // The upper part of a timeline, which outranks all promotions.
+  static constexpr std::uint64_t acceptance_of(std::uint64_t timeline) { return timeline >> 20U; }
 
   // Renewals are stored as commits of `renewer`, so that an idle node notices a restore too.
   History();
@@ -38,6 +52,8 @@ class History {
   Verdict admit(const Server& server);
   // What another store of the cluster has got from `timeline`.
   void require(const Timeline& seen, std::int64_t now_ms);
+  // See ServerWitness. All are of this database.
+  void set_others(std::vector<ServerMark> marks);
   // False if the run has been replaced meanwhile; the commit must then not be reported as done.
   [[nodiscard]] bool acknowledge(std::uint64_t run, std::uint64_t writer, std::uint64_t number,
                                  std::int64_t now_ms);
@@ -48,6 +64,8 @@ class History {
   // With the commit that was last found missing, or else the last renewal. Its database is 0.
   [[nodiscard]] Timeline timeline(std::int64_t now_ms) const;
   [[nodiscard]] std::uint64_t rollbacks() const;
+  // Of the server that was admitted last. Its database is 0.
+  [[nodiscard]] ServerMark mark(bool reached, std::int64_t now_ms) const;
 
  private:
   struct Acknowledged {
@@ -57,10 +75,17 @@ class History {
     bool foreign = false;
   };
 
+  [[nodiscard]] bool lacks(const Server& server, std::uint64_t writer,
+                           const Acknowledged& last) const;
+  Verdict judge_contents(const Server& server);
+
   const std::uint64_t renewer_;
   std::uint64_t witness_ = renewer_;  // the writer that `timeline` names
   mutable std::mutex mutex_;
   std::map<std::uint64_t, Acknowledged> acknowledged_;  // by writer
+  std::uint64_t last_writer_ = 0;
+  Server admitted_;  // as it was then
+  std::vector<ServerMark> others_;
   std::uint64_t run_ = 0, timeline_ = 0, required_ = 0, renewals_ = 0, rollbacks_ = 0;
 };
 

@@ -50,7 +50,7 @@ class LaneQueues {
   bool read_only_;
 };
 
-class PooledStore final : public SessionStore {
+class PooledStore final : public SessionStore, public ServerWitness {
  public:
   PooledStore(std::unique_ptr<SessionSource> source, const PoolOptions& options)
       : pool_(std::move(source), options),
@@ -104,6 +104,20 @@ class PooledStore final : public SessionStore {
 
   void require_timeline(const Timeline& seen) override {
     if (history_) history_->require(seen, unix_now_ms());
+  }
+
+  [[nodiscard]] std::vector<ServerMark> own_servers() const override {
+    if (!history_) return {};
+    ServerMark own = history_->mark(pool_.health().available, unix_now_ms());
+    own.database = database_;
+    return {own};
+  }
+
+  void set_other_servers(const std::vector<ServerMark>& marks) override {
+    if (!history_) return;
+    std::vector<ServerMark> here = marks;
+    std::erase_if(here, [this](const ServerMark& mark) { return mark.database != database_; });
+    history_->set_others(std::move(here));
   }
 
   std::shared_ptr<RememberStore> remember_store() override {

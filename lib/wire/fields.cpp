@@ -109,6 +109,23 @@ void write_contact(Writer& out, const StoreContact& contact) {
   }
 }
 
+void read_server(Cursor& in, ServerMark& out) {
+  read_array(in, 7, [&] {
+    out = {in.uint(), in.uint(), in.uint(), in.boolean(), in.uint(), in.uint()};
+    const std::uint64_t proof = in.uint();
+    out.proof = static_cast<ServerMark::Proof>(proof <= 2 ? proof : 0);
+  });
+}
+
+void write_server(Writer& out, const ServerMark& mark) {
+  out.array(7);
+  for (const std::uint64_t number : {mark.database, mark.system, mark.run}) out.uint(number);
+  out.boolean(mark.reached);
+  out.uint(mark.writer);
+  out.uint(mark.commit);
+  out.uint(static_cast<std::uint64_t>(mark.proof));
+}
+
 void read_hosted_type(Cursor& in, HostedType& out) {
   const std::uint32_t count = in.array();
   if (count < 2) return in.fail();
@@ -254,15 +271,19 @@ void read_keys(Cursor& in, std::vector<NodeKey>& out, std::uint32_t limit) {
 }
 
 void write_traits(Writer& out, const NodeTraits& traits) {
-  out.array(traits.features.empty() ? 4 : 5);
+  const bool extended = !traits.features.empty() || !traits.servers.empty();
+  out.array(4 + (extended ? 1 : 0) + (traits.servers.empty() ? 0 : 1));
   out.str(traits.zone);
   out.array(traits.roles.size());
   for (const std::string& role : traits.roles) out.str(role);
   out.uint(traits.capacity);
   out.str(traits.version);
-  if (traits.features.empty()) return;
+  if (!extended) return;
   out.array(traits.features.size());
   for (const std::string& feature : traits.features) out.str(feature);
+  if (traits.servers.empty()) return;
+  out.array(traits.servers.size());
+  for (const ServerMark& mark : traits.servers) write_server(out, mark);
 }
 
 void read_traits(Cursor& in, NodeTraits& out) {
@@ -279,7 +300,10 @@ void read_traits(Cursor& in, NodeTraits& out) {
   if (count == 4) return;
   read_list(in, kFeaturesMax, out.features,
             [&](std::string& feature) { read_string(in, kFeatureBytesMax, feature); });
-  in.skip(count - 5);
+  if (count == 5) return;
+  read_list(in, ServerMark::kPerNodeMax, out.servers,
+            [&](ServerMark& mark) { read_server(in, mark); });
+  in.skip(count - 6);
 }
 
 // The settings are left out where all have their default, as older nodes do.

@@ -1,8 +1,30 @@
 #include "sim/database.hpp"
 
+#include "base/model/server_mark.hpp"
 #include "base/model/text.hpp"
 
 namespace shardbus::sim {
+
+namespace {
+
+// A failover begins a new run. `server` is 0 for the cluster's own.
+class WitnessedStore final : public store::MemoryStore, public ServerWitness {
+ public:
+  WitnessedStore(const std::shared_ptr<store::MemoryDatabase>& data, store::MemoryFaults faults,
+                 std::uint64_t system = 1, std::uint64_t server = 0)
+      : MemoryStore(data, std::move(faults)), data_(*data), system_(system), server_(server) {}
+
+  [[nodiscard]] std::vector<ServerMark> own_servers() const override {
+    return {{timeline().database, system_, (server_ << 32U) + data_.timeline(), true}};
+  }
+  void set_other_servers(const std::vector<ServerMark>& /*marks*/) override {}  // it has one host
+
+ private:
+  const store::MemoryDatabase& data_;
+  std::uint64_t system_, server_;
+};
+
+}  // namespace
 
 class Database::Audited final : public store::MemoryDatabase {
  public:
@@ -130,9 +152,19 @@ Database::Database(Config config, Events& events, Ledger& ledger)
     if (config_.breaks.reply_before_commit) {
       stores_.push_back(std::make_shared<HastyStore>(*this, std::move(faults)));
     } else {
-      stores_.push_back(std::make_shared<store::MemoryStore>(data_, std::move(faults)));
+      stores_.push_back(std::make_shared<WitnessedStore>(data_, std::move(faults)));
     }
   }
+}
+
+store::MemoryDatabase& Database::misdirect(int machine, bool same_system) {
+  const auto copy = std::make_shared<store::MemoryDatabase>([this] { return now_ms(); },
+                                                            std::chrono::hours(24), kIdentity);
+  store::MemoryFaults faults{
+      {}, [this](Duration delay, std::function<void()> step) { schedule(delay, std::move(step)); }};
+  stores_[static_cast<std::size_t>(machine)] =
+      std::make_shared<WitnessedStore>(copy, std::move(faults), same_system ? 1 : 2, 1);
+  return *copy;
 }
 
 void Database::set_weather(int machine, const StoreWeather& weather) {

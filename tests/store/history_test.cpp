@@ -69,5 +69,40 @@ TEST_F(Histories, TheTimelineOfAnotherNodeEndsTheRun) {
   EXPECT_EQ(meet(3, 1, 5), failed_over);
 }
 
+// System 1 had commit 3 of writer 4 when it was admitted, on timeline 2.
+class OtherSystems : public Histories {
+ public:
+  void SetUp() override {
+    ASSERT_EQ(history.admit({1, 2, {{4, 3}}, 0, 1, {{4, 50}}}), intact);
+    ASSERT_TRUE(history.acknowledge(1, kWriter, 5, 100));
+  }
+  History::Verdict meet_copy(std::uint64_t timeline, std::uint64_t commit, std::uint64_t old = 3) {
+    return history.admit({++runs, timeline, {{4, old}, {kWriter, commit}}, 0, 2});
+  }
+  static constexpr std::uint64_t kAccepted = 1U << 20;
+};
+
+TEST_F(OtherSystems, AreJudgedByContentsAndNotByTimeline) {
+  EXPECT_EQ(meet_copy(3, 4), commits_missing);
+  EXPECT_EQ(meet_copy(3, 5, 2), commits_missing);
+  EXPECT_EQ(meet_copy(1, 5), successor);
+  EXPECT_FALSE(history.acknowledge(1, kWriter, 6, 100));
+  EXPECT_EQ(meet_copy(kAccepted + 1, 5), failed_over);
+  EXPECT_EQ(history.admit({1, 2, {{4, 3}, {kWriter, 5}}, 0, 1}), former_primary);
+}
+
+TEST_F(OtherSystems, WaitForTheMembersAndTheirLastWrites) {
+  history.set_others({{.system = 1, .reached = true}});
+  EXPECT_EQ(meet_copy(1, 5), former_in_use);
+  history.set_others({{.system = 1, .writer = 4, .commit = 8}});
+  EXPECT_EQ(meet_copy(1, 5, 7), commits_missing);
+  EXPECT_EQ(meet_copy(1, 5, 8), successor);
+  EXPECT_EQ(history.mark(false, 100).commit, 5);
+}
+
+TEST_F(OtherSystems, MayLackCommitsIfAnOperatorHasAcceptedThem) {
+  EXPECT_EQ(meet_copy(kAccepted + 1, 4), rolled_back);
+}
+
 }  // namespace
 }  // namespace shardbus::store::test

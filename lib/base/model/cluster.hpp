@@ -13,6 +13,7 @@
 
 #include "base/ids.hpp"
 #include "base/model/busy.hpp"
+#include "base/model/server_mark.hpp"
 #include "base/model/store_contact.hpp"
 #include "base/model/workforce.hpp"
 #include "shardbus/durability.hpp"
@@ -115,6 +116,7 @@ struct NodeTraits {
   std::uint32_t capacity = 1;              // 1..1000, in proportion to other nodes
   std::string version = {};                // of the software; "": older than such statements
   std::vector<std::string> features = {};  // see features.hpp
+  std::vector<ServerMark> servers = {};    // only in digests
   friend bool operator==(const NodeTraits&, const NodeTraits&) = default;
 };
 

@@ -32,6 +32,7 @@ NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
   features.emplace_back(kLoadFeature);
   features.emplace_back(kValuesFeature);
   features.emplace_back(kCloseFeature);
+  features.emplace_back(kServersFeature);
   for (const CustomPartitioner& one : partitioners) {
     features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
   }

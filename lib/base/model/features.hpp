@@ -24,6 +24,8 @@ inline constexpr std::string_view kAutopilotFeature = "autopilot";
 inline constexpr std::string_view kValuesFeature = "values";
 // As coordinator, the node heeds the stop stage in digests.
 inline constexpr std::string_view kCloseFeature = "close";
+// The node names its database servers in its digests.
+inline constexpr std::string_view kServersFeature = "servers";
 // Name of the settings that carry features in a join.
 inline constexpr const char* kFeatureSetting = "feature";
 // Precedes the id of a custom strategy in PlacementSettings::strategy.

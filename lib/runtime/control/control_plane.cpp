@@ -113,6 +113,11 @@ void ControlPlane::on_hosted_types(Time now, std::vector<HostedType> hosts) {
   if (parts_->enter(now)) parts_->own_types.offer(std::move(hosts));
 }
 
+std::vector<ServerMark> ControlPlane::exchange_servers(std::vector<ServerMark> own) {
+  parts_->servers.set_own(std::move(own));
+  return parts_->servers.others();
+}
+
 void ControlPlane::on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                            std::uint64_t cluster_id) {
   if (parts_->enter(now)) parts_->applicant.on_seed(contact, cluster, cluster_id);

@@ -102,6 +102,7 @@ Digest Gossip::make_digest() {
   digest.leaving = roster_.self_leaving();
   digest.stop = roster_.stop_stage();
   digest.traits = context_.config.traits;
+  digest.traits.servers = own_types_.servers().own();
   return digest;
 }
 

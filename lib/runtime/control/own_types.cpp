@@ -14,13 +14,15 @@ constexpr std::string_view kFeaturesUnknown = "the features of some members are 
 }  // namespace
 
 OwnTypes::OwnTypes(ControlContext& context, Outbox& outbox, const Directory& directory,
-                   const Roster& roster, const Liveness& liveness, const TableReplica& replica)
+                   const Roster& roster, const Liveness& liveness, const TableReplica& replica,
+                   const ServerCheck& servers)
     : context_(context),
       outbox_(outbox),
       directory_(directory),
       roster_(roster),
       liveness_(liveness),
-      replica_(replica) {
+      replica_(replica),
+      servers_(servers) {
   offer(context_.config.hosts);
 }
 
@@ -32,7 +34,7 @@ void OwnTypes::offer(std::vector<HostedType> hosts) {
 }
 
 void OwnTypes::review() {
-  if (!withheld_.empty() || on_probation_ || !outages_.empty()) announce();
+  if (!withheld_.empty() || on_probation_ || awaits_proof_ || !outages_.empty()) announce();
 }
 
 // The host decides, because a coordinator of version 0.1.0 would place any type that it hears of.
@@ -46,6 +48,7 @@ void OwnTypes::announce() {
     const HostedType* const type = find_hosted(offered_, outage.first);
     return type == nullptr || type->contact.state != StoreContact::State::silent;
   });
+  awaits_proof_ = false;
   for (const HostedType& type : offered_) {
     if (yields_for_store(type)) {
       cut_off_ = "this node cannot use the database of type " + type.name +
@@ -60,7 +63,10 @@ void OwnTypes::announce() {
       continue;
     }
     std::string why = known ? std::string() : why_withheld(type);
-    if (why.empty()) hosts.push_back(type);
+    const bool unproven =
+        !known && type.placement.persistence != Persistence::none && !servers_.passed();
+    awaits_proof_ |= unproven;
+    if (why.empty() && !unproven) hosts.push_back(type);
     if (withheld.empty()) withheld = std::move(why);
   }
   if (!withheld.empty() && withheld != withheld_ && withheld != kFeaturesUnknown) {

@@ -11,6 +11,7 @@
 #include "runtime/control/liveness.hpp"
 #include "runtime/control/outbox.hpp"
 #include "runtime/control/roster.hpp"
+#include "runtime/control/server_check.hpp"
 #include "runtime/control/table_replica.hpp"
 
 namespace shardbus::control {
@@ -18,7 +19,8 @@ namespace shardbus::control {
 class OwnTypes {
  public:
   OwnTypes(ControlContext& context, Outbox& outbox, const Directory& directory,
-           const Roster& roster, const Liveness& liveness, const TableReplica& replica);
+           const Roster& roster, const Liveness& liveness, const TableReplica& replica,
+           const ServerCheck& servers);
 
   void offer(std::vector<HostedType> hosts);
   void review();
@@ -26,6 +28,7 @@ class OwnTypes {
   [[nodiscard]] const std::vector<HostedType>& announced() const { return hosts_; }
   [[nodiscard]] const std::string& withheld() const { return withheld_; }
   [[nodiscard]] const std::string& cut_off() const { return cut_off_; }
+  [[nodiscard]] const ServerCheck& servers() const { return servers_; }
 
  private:
   void announce();
@@ -41,6 +44,7 @@ class OwnTypes {
   const Roster& roster_;
   const Liveness& liveness_;
   const TableReplica& replica_;
+  const ServerCheck& servers_;
 
   std::vector<HostedType> offered_;  // what this node could host, by name
   std::vector<HostedType> hosts_;    // those of them that it announces
@@ -48,6 +52,7 @@ class OwnTypes {
   std::string cut_off_;              // why one is left to hosts that reach its database
   std::map<std::string, placement::StoreOutage> outages_;  // by type
   bool on_probation_ = false;                              // some are left to other hosts for now
+  bool awaits_proof_ = false;                              // some wait for the ServerCheck
 };
 
 }  // namespace shardbus::control

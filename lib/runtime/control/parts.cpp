@@ -43,6 +43,7 @@ void Parts::settle() {
   if (outbox.stopped()) return;
   strict.note_doubted();
   roster.note_joined();
+  servers.review();
   own_types.review();
   known.learn();
   for (const RegionAnswer& answer : departure.take_progress())

@@ -44,7 +44,8 @@ struct Parts {
   Liveness liveness{context, outbox, roster};
   Leadership leadership{context, outbox, roster, liveness};
   TableReplica replica{context, outbox, directory, roster, liveness, leadership};
-  OwnTypes own_types{context, outbox, directory, roster, liveness, replica};
+  ServerCheck servers{context, outbox, directory, roster, liveness};
+  OwnTypes own_types{context, outbox, directory, roster, liveness, replica, servers};
   KnownTypes known{context, outbox, directory, roster, own_types};
   Overlaps overlaps{context, outbox, liveness, replica, known};
   Gossip gossip{context, outbox, directory, roster, liveness, leadership, replica, own_types};

@@ -49,6 +49,7 @@ ControlStatus ControlPlane::status() const {
   status.min_members = config.min_members;
   status.downing = downing::to_text(config.downing);
   status.held_back = parts.allocator.held_back();
+  if (status.held_back.empty()) status.held_back = parts.servers.refusal();
   if (status.held_back.empty()) status.held_back = parts.own_types.cut_off();
   status.strict_waits = parts.strict.waits();
   status.differs = parts.known.own_difference();

@@ -41,6 +41,7 @@ void Driver::start(Time now, bool bootstrap) {
   downing_lease_.reset();
   if (table_ != nullptr) keep_maps_of(*table_, config_.stored_maps);
   control_ = std::make_unique<control::ControlPlane>(now, config_);
+  sync_servers(now);
   table_ = std::make_shared<AllocationTable>();
 }
 
@@ -117,6 +118,7 @@ void Driver::leave(Time now, StopStage stage) {
 void Driver::step(Time now) {
   if (!started()) return sync_joining();
   control_->on_tick(now);
+  if (now >= servers_due_) sync_servers(now);
   apply_outputs();
   if (config_.downing.policy == DowningPolicy::lease_majority) arbitrate(now);
   sync_cluster();
@@ -223,6 +225,12 @@ void Driver::disconnect(const control::DisconnectNode& output) {
         return plane.cluster().bury(output.node);
     }
   });
+}
+
+void Driver::sync_servers(Time now) {
+  servers_due_ = now + config_.digest_interval / 4;
+  if (auto* const witness = dynamic_cast<ServerWitness*>(store_.get()))
+    witness->set_other_servers(control_->exchange_servers(witness->own_servers()));
 }
 
 void Driver::sync_joining() {

@@ -99,6 +99,7 @@ class Driver {
   void sync_cluster();
   void sync_leavers();
   void sync_joining();
+  void sync_servers(Time now);
   void sync_members();
   void sync_fingerprints();
   void sync_queue_support();
@@ -122,6 +123,7 @@ class Driver {
   std::vector<NodeInfo> departed_;  // removed as dead, and perhaps still in the member set
   KeySet lost_side_;                // not joined again before `lost_side_until_`
   Time lost_side_until_{};
+  Time servers_due_{};
   std::string removal_reason_;
   bool removed_ = false;
   std::optional<StopStage> stage_;

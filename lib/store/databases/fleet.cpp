@@ -108,7 +108,7 @@ bool roll_back_if_locked(Connection& db) {
 std::unique_ptr<Connection> connect_tool(const DriverOptions& options) {
   postgresql::Hosts hosts(options, options.stop_descriptor);
   const std::stop_callback interrupt(options.stop, [&hosts] { hosts.interrupt(); });
-  auto db = hosts.connect_to_newest();
+  auto db = hosts.connect_to_newest().connection;
   // There the lock would exclude nobody, and the settings would reach other clients.
   if (options.refuses_pooler &&
       db->query("SELECT WHERE pg_backend_pid() <> $1::bigint", {db->server_process()}).next()) {

@@ -1,6 +1,7 @@
 // The Store of a PostgreSQL cluster, over all databases of its directory.
 #include <future>
 
+#include "base/model/server_mark.hpp"
 #include "store/databases/away.hpp"
 #include "store/databases/routed.hpp"
 #include "store/databases/routing.hpp"
@@ -126,7 +127,10 @@ void store_partition(const SharedRouting& routing, const Partition& next,
   with_homes(routing, {{next.type, {}, next.root}}, std::move(done), send);
 }
 
-class RoutedStore final : public Store, public DatabaseSet, public DeadLetterRemover {
+class RoutedStore final : public Store,
+                          public DatabaseSet,
+                          public DeadLetterRemover,
+                          public ServerWitness {
  public:
   explicit RoutedStore(SharedRouting routing) : routing_(std::move(routing)) {}
   ~RoutedStore() override {
@@ -309,6 +313,21 @@ class RoutedStore final : public Store, public DatabaseSet, public DeadLetterRem
 
   [[nodiscard]] Timeline timeline() const override { return pools().at(0)->timeline(); }
   void require_timeline(const Timeline& seen) override { pools().at(0)->require_timeline(seen); }
+
+  [[nodiscard]] std::vector<ServerMark> own_servers() const override {
+    std::vector<ServerMark> marks;
+    for (const std::uint32_t number : pools().numbers()) {
+      if (const auto opened = std::dynamic_pointer_cast<ServerWitness>(pools().at(number)))
+        std::ranges::copy(opened->own_servers(), std::back_inserter(marks));
+    }
+    return marks;
+  }
+  void set_other_servers(const std::vector<ServerMark>& marks) override {
+    for (const std::uint32_t number : pools().numbers()) {
+      if (const auto opened = std::dynamic_pointer_cast<ServerWitness>(pools().at(number)))
+        opened->set_other_servers(marks);
+    }
+  }
 
   std::shared_ptr<RememberStore> remember_store() override {
     return routed_remember_store(routing_);

@@ -289,6 +289,8 @@ void Connection::check(const PGresult* result) {
   // The server has turned read-only, or lost the schema. Connecting again finds the primary, or
   // says what is wrong.
   if (in_classes(state_, {"25", "3F", "42883", "42P01", "42704", "0A", "XX", "SB003"})) close();
+  // The check of the run may have lost the WAL functions, and a new connection repairs that.
+  if (state_ == "42501" && !guard_.empty()) close();
   // These can strike after a procedure has committed.
   const bool unknown = state_.empty() || in_classes(state_, {"08", "40003", "53200", "57", "XX"});
   fail(unknown ? Errc::unknown_outcome : Errc::store_unavailable, text);

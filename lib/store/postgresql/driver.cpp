@@ -15,14 +15,16 @@ class ServerSource final : public SessionSource {
 
   // The first call comes before the store has threads. It is not retried, so it waits longer.
   std::shared_ptr<Session> connect() override {
+    if (identity_.empty()) {
+      Hosts::Found server = hosts_.connect_to_newest();
+      return open(server);
+    }
     std::optional<Status> refusal;
     const auto known = [this](std::uint64_t run) { return history_->is_current(run); };
-    for (Hosts::Found& server : hosts_.connect(identity_.empty(), known)) {
-      const bool first = identity_.empty();
+    for (Hosts::Found& server : hosts_.connect(false, known)) {
       try {
         return open(server);
       } catch (const ResultError& error) {
-        if (first) throw;
         if (!refusal) refusal = error.status();
       }
     }
@@ -56,30 +58,44 @@ class ServerSource final : public SessionSource {
   }
 
   History::Verdict examine(Hosts::Found& server) {
-    History::Server found{
-        server.run, server.timeline, {}, unix_now_ms() - kWriterRetention.count()};
-    Rows rows = server.connection->query(
-        "SELECT writer, number FROM shardbus.writers WHERE cluster = $1", {options_.cluster});
-    while (rows.next()) found.commits[rows.u64(0)] = rows.u64(1);
+    History::Server found = server.facts;
+    found.pruned_before_ms = unix_now_ms() - kWriterRetention.count();
+    read_commits(*server.connection, options_, found);
     return history_->admit(found);
+  }
+
+  // The later acceptance ends the old leases, and makes all nodes refuse the former server.
+  History::Verdict adopt(Hosts::Found& server) {
+    server.connection->query(
+        "UPDATE shardbus.history SET accepted_s = accepted_s + 1 WHERE accepted_s = $1",
+        {History::acceptance_of(server.facts.timeline)});
+    server.facts = identify(*server.connection, options_);
+    return examine(server);
   }
 
   void admit(Hosts::Found& server) {
     using Verdict = History::Verdict;
-    Hosts::identify(server);
-    if (server.run == 0) refuse(server, "is from before the upgrade of its schema");
-    server.connection->require_run(server.run);
-    if (history_->is_current(server.run)) return;
+    server.facts = identify(*server.connection, options_);
+    if (server.facts.run == 0) refuse(server, "is from before the upgrade of its schema");
+    server.connection->require_run(server.facts.run);
+    if (history_->is_current(server.facts.run)) return;
     Verdict verdict = examine(server);
     // The run can change on a healthy server, and a commit be acknowledged just after the reading.
     if (verdict == Verdict::commits_missing) verdict = examine(server);
+    if (verdict == Verdict::successor) verdict = adopt(server);
+    if (verdict == Verdict::former_in_use || verdict == Verdict::successor) {
+      fail(Errc::store_unavailable, options_.location + ": the server at " +
+                                        server.connection->host() +
+                                        " is a copy, and other members still use the former one; "
+                                        "to change over, stop that or make it read-only");
+    }
     if (verdict == Verdict::former_primary)
       refuse(server, "is a former primary, or has older data");
     if (verdict == Verdict::commits_missing)
       refuse(server, "lacks commits that it has acknowledged");
     if (verdict == Verdict::intact || !log_) return;
     const std::string text = "store=" + options_.location + " host=" + server.connection->host() +
-                             " timeline=" + std::to_string(server.timeline);
+                             " timeline=" + std::to_string(server.facts.timeline);
     if (verdict == Verdict::failed_over) return log_(LogLevel::warn, "store.failed_over", text);
     log_(LogLevel::error, "store.rolled_back",
          text + " reason=acknowledged commits are lost; entities continue from what is stored");

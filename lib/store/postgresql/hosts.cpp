@@ -37,25 +37,43 @@ std::vector<Dialer::Overrides> split_hosts(const DriverOptions& options) {
   return hosts.size() > 1 ? hosts : whole;
 }
 
+// `other` is on no later timeline.
+bool outranks(const History::Server& one, const History::Server& other) {
+  if (other.timeline == 0 || one.run == other.run ||
+      History::acceptance_of(one.timeline) > History::acceptance_of(other.timeline))
+    return true;
+  return one.timeline > other.timeline &&
+         (one.system == other.system || one.system == 0 || other.system == 0);
+}
+
+// Each is read again after all others, or a live replica could seem to be ahead of its source.
+Hosts::Found& most_complete(std::vector<Hosts::Found>& rivals, const DriverOptions& options) {
+  for (Hosts::Found& one : rivals) read_commits(*one.connection, options, one.facts);
+  std::string last_writes;
+  for (Hosts::Found& one : rivals) {
+    History::Server now;
+    const std::int64_t latest = read_commits(*one.connection, options, now);
+    now.pruned_before_ms = latest - kWriterRetention.count();
+    const auto is_included = [&now](const Hosts::Found& other) {
+      return now.includes(other.facts);
+    };
+    if (std::ranges::all_of(rivals, is_included)) return one;
+    last_writes += (last_writes.empty() ? "" : ", and to ") + one.connection->host() + " " +
+                   std::to_string((unix_now_ms() - latest) / 1000) + " s ago";
+  }
+  fail(Errc::store_unavailable,
+       options.location +
+           " names copies of the database that have diverged: a node last wrote to " + last_writes +
+           "; take the wrong one out of the URL, or run `shardbusctl store accept` on the right "
+           "one");
+}
+
 }  // namespace
 
 Hosts::Hosts(const DriverOptions& options, int stop_descriptor)
     : options_(options), stop_descriptor_(stop_descriptor) {
   for (Dialer::Overrides& host : split_hosts(options))
     dialers_.emplace_back(options, std::move(host));
-}
-
-void Hosts::identify(Found& server) {
-  Connection& db = *server.connection;
-  Rows table = db.query(
-      "SELECT FROM pg_class WHERE relnamespace = to_regnamespace('shardbus') AND relname = "
-      "'history' AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(oid, "
-      "'SELECT')");
-  if (!table.next()) return;
-  Rows row = db.query("SELECT shardbus.server_run(), shardbus.timeline()");
-  row.next();
-  server.run = row.u64(0);
-  server.timeline = row.u64(1);
 }
 
 std::vector<Hosts::Found> Hosts::connect(bool patient,
@@ -72,16 +90,19 @@ std::vector<Hosts::Found> Hosts::connect(bool patient,
       server.connection = std::make_unique<Connection>(dialers_[host].dial(limit, refusals),
                                                        options_, stop_descriptor_);
       if (patient) server.connection->set_grace(limit);
-      if (size() > 1) identify(server);
+      if (size() > 1) server.facts = identify(*server.connection, options_);
+      // Where the WAL functions are hidden, a standby shows its primary's timeline.
+      if (size() > 1 && is_standby(*server.connection)) server.facts.timeline = 0;
     } catch (const ResultError& error) {
       if (error.status().code() == Errc::not_authorised) code = Errc::not_authorised;
       problems += (problems.empty() ? "" : "; ") + error.status().text();
       continue;
     }
-    const bool settled = server.run != 0 && known(server.run);
+    const bool settled = server.facts.run != 0 && known(server.facts.run);
     if (settled) found.clear();
     const auto place =
-        std::ranges::upper_bound(found, server.timeline, std::greater(), &Found::timeline);
+        std::ranges::upper_bound(found, server.facts.timeline, std::greater(),
+                                 [](const Found& one) { return one.facts.timeline; });
     if (place == found.begin()) preferred_ = host;
     found.insert(place, std::move(server));
     if (settled) break;
@@ -90,8 +111,13 @@ std::vector<Hosts::Found> Hosts::connect(bool patient,
   return found;
 }
 
-std::unique_ptr<Connection> Hosts::connect_to_newest() {
-  return std::move(connect(true, [](std::uint64_t) { return false; }).front().connection);
+Hosts::Found Hosts::connect_to_newest() {
+  std::vector<Found> rivals;
+  for (Found& server : connect(true, [](std::uint64_t) { return false; })) {
+    const auto outranks_it = [&](const Found& one) { return outranks(one.facts, server.facts); };
+    if (std::ranges::none_of(rivals, outranks_it)) rivals.push_back(std::move(server));
+  }
+  return std::move(rivals.size() == 1 ? rivals.front() : most_complete(rivals, options_));
 }
 
 bool Hosts::all_absent() const {

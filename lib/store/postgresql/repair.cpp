@@ -6,7 +6,7 @@ namespace {
 
 std::unique_ptr<postgresql::Connection> connect_for_repair(postgresql::Hosts& hosts,
                                                            const DriverOptions& options) {
-  auto db = hosts.connect_to_newest();
+  auto db = hosts.connect_to_newest().connection;
   DriverOptions existing = options;
   existing.read_only = true;  // a mistyped URL must not get a schema
   postgresql::prepare_database(*db, existing, {});

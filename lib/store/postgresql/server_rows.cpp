@@ -218,7 +218,7 @@ class ServerRows final : public RowDatabase {
   }
 
   DriverOptions options_;
-  std::unique_ptr<Connection> connection_ = Hosts(options_).connect_to_newest();
+  std::unique_ptr<Connection> connection_ = Hosts(options_).connect_to_newest().connection;
   Connection& db_ = *connection_;
   std::string identity_ = prepare_database(db_, options_, {});
   std::uint32_t schema_ = schema_version(db_);

@@ -27,8 +27,8 @@ class ServerSession final : public Session {
   ServerSession(Hosts::Found server, RowTypes row_types, const DriverOptions& options,
                 std::string identity, History& history)
       : db_(std::move(server.connection)),
-        run_(server.run),
-        timeline_(server.timeline),
+        run_(server.facts.run),
+        timeline_(server.facts.timeline),
         history_(history),
         row_types_(std::move(row_types)),
         options_(options),
@@ -37,7 +37,9 @@ class ServerSession final : public Session {
   bool connected() override {
     return (options_.read_only || history_.is_current(run_)) && db_->connected();
   }
-  bool redirected() override { return db_->error_state() == "SB003"; }
+  bool redirected() override {
+    return db_->error_state() == "SB003" || db_->error_state() == "42501";
+  }
   Connection* server() override { return db_.get(); }
 
   Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,

@@ -1,0 +1,62 @@
+// Decides whether a new member uses the cluster's own database server, or a copy of it.
+#pragma once
+
+#include <algorithm>
+
+#include "base/model/server_mark.hpp"
+#include "base/time.hpp"
+
+namespace shardbus::placement {
+
+// A node passes, for good, once it names the same run of the same server as a member that has
+// passed. If none has, the oldest candidate sets the standard. A node that has failed never sets
+// it, so a copy cannot take over while the members restart.
+class ServerProof {
+ public:
+  using Proof = ServerMark::Proof;
+  // Another member with the same database.
+  struct Peer {
+    ServerMark mark;
+    bool older = false;
+  };
+
+  // After a restart or failover, a member takes this long to notice that its server is gone.
+  static constexpr Duration kNotice = std::chrono::seconds(3);
+
+  // `peers`: oldest first.
+  void step(Time now, const ServerMark& own, const std::vector<Peer>& peers) {
+    if (proof_ == Proof::passed) return;
+    const std::vector<ServerMark> standard = standard_of(peers);
+    if (standard.empty() ? proof_ == Proof::pending
+                         : std::ranges::count(standard, own.run, &ServerMark::run) > 0)
+      return pass();
+    const auto live = std::ranges::find(standard, true, &ServerMark::reached);
+    if (live == standard.end() || !own.reached) {
+      both_live_since_ = kNever;
+      return;
+    }
+    both_live_since_ = std::min(both_live_since_, now);
+    const bool other_system = own.system != 0 && live->system != 0 && own.system != live->system;
+    if (other_system || now - both_live_since_ >= kNotice) proof_ = Proof::failed;
+  }
+  void pass() { proof_ = Proof::passed; }
+  [[nodiscard]] Proof proof() const { return proof_; }
+
+ private:
+  static std::vector<ServerMark> standard_of(const std::vector<Peer>& peers) {
+    std::vector<ServerMark> marks;
+    for (const Peer& peer : peers) {
+      if (peer.mark.proof == Proof::passed) marks.push_back(peer.mark);
+    }
+    for (const Peer& peer : peers) {
+      if (marks.empty() && peer.older && peer.mark.proof == Proof::pending)
+        marks.push_back(peer.mark);
+    }
+    return marks;
+  }
+
+  Proof proof_ = Proof::pending;
+  Time both_live_since_ = kNever;
+};
+
+}  // namespace shardbus::placement
