@@ -26,6 +26,10 @@ struct Branch {
   bool watched = false;
   bool refusals = false;  // see Bank::start_refusals
 
+  // Half of each type's accounts never have a refused write, so nothing excuses their failures.
+  [[nodiscard]] bool may_be_refused(std::size_t account) const {
+    return refusals && account / types.size() % 2 == 0;
+  }
   [[nodiscard]] const EntityType& type_of(std::size_t account) const {
     return types[account % types.size()];
   }

@@ -147,9 +147,9 @@ BankRequest Bank::draw_request(std::size_t account) {
     request.amount = static_cast<std::int64_t>(random.between(1, 1000));
     request.credits = random.chance(0.15) ? 3 : 1;
     request.poison = random.chance(0.03);
-    // Half of the accounts never have a refused write, so nothing excuses their failures.
-    if (branch_.refusals) request.poison = request.peer % 2 == 0 && random.chance(0.08);
-    request.unstorable = branch_.refusals && account % 2 == 0 && random.chance(0.08);
+    if (branch_.refusals)
+      request.poison = branch_.may_be_refused(request.peer) && random.chance(0.08);
+    request.unstorable = branch_.may_be_refused(account) && random.chance(0.08);
     return request;
   }
   request.kind = random.chance(0.8) ? BankRequest::Kind::remind : BankRequest::Kind::cancel;

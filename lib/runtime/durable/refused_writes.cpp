@@ -33,6 +33,13 @@ core::OutputQueue<Output>::List take_outputs(const Batch& batch, const std::stri
   });
 }
 
+// Its outbox and reminders may keep a write open all the time, so those do not count.
+bool has_unsent_turn(const Record& record) {
+  if (record.write == Record::kNoWrite) return false;
+  const store::EntityWrite& open = record.shard.open->writes[record.write];
+  return open.revision != open.expected_revision || !open.operations.empty();
+}
+
 }  // namespace
 
 void RefusedWrites::release(Batch& batch, std::span<const store::EntityWrite> writes) {
@@ -145,7 +152,7 @@ bool RefusedWrites::examine(Record& record, Work& work, const Letter& letter) {
     return true;
   // The end of a turn or of a commit schedules the entity.
   record.isolated = true;
-  if (!work.turns.empty() || record.write != Record::kNoWrite) return false;
+  if (!work.turns.empty() || has_unsent_turn(record)) return false;
   record.isolated = is_suspect;
   return true;
 }
