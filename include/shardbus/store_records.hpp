@@ -257,6 +257,7 @@ struct Description {
   std::vector<Partition> partitions{};  // the newest of each type and layout when it was opened
   bool several_writers = false;  // a node may also commit as a writer other than its Owner::key
   bool views = false;            // it keeps EntityWrite::view, and has Store::scan
+  bool standby = false;          // set by RowDatabase: it may lack the latest commits
 };
 
 // The connections to one database that commits and loads can use.

@@ -1,6 +1,6 @@
-// What an operator does after a failure of PostgreSQL; see bin/docs/database-failures.md.
+// What an operator does to a PostgreSQL database; see bin/docs/database-failures.md.
 //
-// Both calls work on the one database of `options.url`, whether or not nodes are running.
+// All calls work on the one database of `options.url`, whether or not nodes are running.
 // Threads: safe from any; they block. Errors: those of open_store, and unknown_outcome.
 #pragma once
 
@@ -13,6 +13,14 @@ namespace shardbus {
 // since a node last wrote to it; 0 if unknown.
 // Errors: also invalid_argument if the URL names several hosts.
 SHARDBUS_EXPORT Result<milliseconds> accept_store_history(const StoreOptions& options);
+
+// Gives what accept_store_history would, and changes nothing.
+SHARDBUS_EXPORT Result<milliseconds> time_since_last_write(const StoreOptions& options);
+
+// Creates the schema or brings it up to date, and gives its version. Each of `roles` gets the
+// rights that a node needs. Errors: also invalid_argument for an unknown role, before any change.
+SHARDBUS_EXPORT Result<std::uint32_t> migrate_store(const StoreOptions& options,
+                                                    const std::vector<std::string>& roles = {});
 
 // Makes every lease of the cluster end within `options.lease_time`, unless it is renewed, and
 // gives the number that were longer. Errors: also config_mismatch if the cluster has no data.

@@ -39,6 +39,9 @@ std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log);
 std::shared_ptr<Store> open_postgresql(DriverOptions options, LogSink log);
 void check_postgresql_url(const std::string& url);
 milliseconds accept_postgresql_history(const DriverOptions& options);
+milliseconds postgresql_write_age(DriverOptions options);
+std::uint32_t migrate_postgresql(const DriverOptions& options,
+                                 const std::vector<std::string>& roles);
 std::uint64_t clear_postgresql_leases(const DriverOptions& options, milliseconds within);
 
 inline std::int64_t unix_now_ms() {

@@ -164,6 +164,38 @@ Result<milliseconds> accept_store_history(const StoreOptions& options) {
   }
 }
 
+Result<milliseconds> time_since_last_write(const StoreOptions& options) {
+  try {
+    [[maybe_unused]] const store::DriverOptions server = store::server_options(options, {});
+    milliseconds age{};
+#ifdef SHARDBUS_WITH_POSTGRESQL
+    age = store::postgresql_write_age(server);
+#endif
+    return age;
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
+Result<std::uint32_t> migrate_store(const StoreOptions& options,
+                                    [[maybe_unused]] const std::vector<std::string>& roles) {
+  try {
+    if (store::usable_url(options.url).driver != store::Driver::postgresql) {
+      return Status(
+          Errc::invalid_argument,
+          redact_store_url(options.url) +
+              " is migrated by the node that opens it; this is for postgresql://... only");
+    }
+    std::uint32_t version = 0;
+#ifdef SHARDBUS_WITH_POSTGRESQL
+    version = store::migrate_postgresql(store::server_options(options, {}), roles);
+#endif
+    return version;
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
 Result<std::uint64_t> clear_store_leases(const StoreOptions& options, const std::string& cluster) {
   try {
     [[maybe_unused]] const store::DriverOptions server = store::server_options(options, cluster);

@@ -6,7 +6,9 @@
 #include <atomic>
 #include <csignal>
 #include <nlohmann/json.hpp>
+#include <shardbus/databases.hpp>
 #include <shardbus/store_backup.hpp>
+#include <shardbus/store_rows.hpp>
 
 #include "ctl/commands.hpp"
 #include "ctl/id_text.hpp"
@@ -116,6 +118,29 @@ shardbus::StoreOptions backup_options(const Globals& globals, const BackupArgume
           .timeout = std::clamp(globals.timeout, milliseconds(100), milliseconds(600'000))};
 }
 
+// Gives what the result of a backup has to say about standbys among its databases.
+Json check_for_standbys(const Globals& globals, const BackupArguments& given) {
+  Json found = Json::object();
+  if (!given.url.starts_with("postgres")) return found;
+  const auto directory = shardbus::read_directory(given.url, given.cluster);
+  if (!directory) fail_on_store(directory.error());
+  shardbus::StoreOptions options = backup_options(globals, given);
+  for (const shardbus::store::Database& database : directory->databases) {
+    if (database.removed()) continue;
+    options.url = database.url;
+    const auto rows =
+        shardbus::store::open_rows(options, given.cluster, shardbus::StoreAccess::read_only);
+    if (!rows) fail_on_store(rows.error());
+    const shardbus::store::Description about = (*rows)->describe();
+    if (!about.standby) continue;
+    found["standbys"].push_back(id_json(about.location));
+    if (!globals.json)
+      print_progress("warning: " + printable(about.location) +
+                     " is a standby, so the archive may lack the latest writes");
+  }
+  return found;
+}
+
 std::string check_archive_name(const std::string& name) {
   if (name.empty()) return "name a file, or - for a pipe";
   // Without this, a password could become the name of a file.
@@ -199,10 +224,11 @@ std::string check_not_months(const std::string& text) {
 }
 
 void run_folder_backup(const Globals& globals, const BackupArguments& given) {
+  Json more = check_for_standbys(globals, given);
   const FolderBackup done = back_up_into(given.file, backup_options(globals, given), given.cluster,
                                          given.retention, watch_backup(globals));
-  show_backup(globals, given, done.info,
-              {{"file", id_json(done.path)}, {"pruned", done.pruned}, {"warnings", done.warnings}});
+  more.update({{"file", id_json(done.path)}, {"pruned", done.pruned}, {"warnings", done.warnings}});
+  show_backup(globals, given, done.info, more);
   if (globals.json) return;
   print_progress("wrote and verified " + printable(done.path));
   for (const std::string& file : done.pruned) print_progress("pruned " + file);
@@ -213,11 +239,12 @@ void run_piped_backup(const Globals& globals, const BackupArguments& given) {
   if (::isatty(STDOUT_FILENO) != 0)
     fail(Exit::usage, "stdout is a terminal; pipe the archive on, or name a file");
   (void)std::signal(SIGPIPE, SIG_IGN);
+  const Json more = check_for_standbys(globals, given);
   const auto info = shardbus::stream_backup(backup_options(globals, given), given.cluster,
                                             STDOUT_FILENO, watch_backup(globals));
   // The inventory must not follow the archive into the pipe.
   if (::dup2(STDERR_FILENO, STDOUT_FILENO) < 0) fail_on_file("write", "stderr");
-  show_backup(globals, given, info);
+  show_backup(globals, given, info, more);
 }
 
 void run_backup(const Globals& globals, const BackupArguments& given) {
@@ -228,9 +255,11 @@ void run_backup(const Globals& globals, const BackupArguments& given) {
   if (given.retention.prunes())
     fail(Exit::usage, "--keep and --keep-for need a folder; end its name with / to create it");
   if (piped) return run_piped_backup(globals, given);
+  const Json more = check_for_standbys(globals, given);
   show_backup(globals, given,
               shardbus::backup_store(backup_options(globals, given), given.cluster, given.file,
-                                     watch_backup(globals)));
+                                     watch_backup(globals)),
+              more);
 }
 
 }  // namespace

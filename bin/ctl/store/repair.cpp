@@ -1,6 +1,9 @@
 #include "ctl/store/repair.hpp"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
+#include <iostream>
 #include <nlohmann/json.hpp>
 #include <shardbus/store_repair.hpp>
 
@@ -20,7 +23,40 @@ struct RepairArguments {
 
   shardbus::StoreOptions store;
   std::string cluster = shardbus::NodeOptions().cluster;
+  std::vector<std::string> roles;
+  bool yes = false;
 };
+
+void confirm_acceptance(const shardbus::StoreOptions& options) {
+  const auto age = shardbus::time_since_last_write(options);
+  if (!age) fail_on_store(age.error());
+  const std::string when =
+      age->count() == 0 ? "at an unknown time" : std::to_string(age->count() / 1000) + " s ago";
+  std::cerr << "A node last wrote to this server " << when
+            << ".\nEvery write that it lacks will be lost, in all clusters of this database.\n"
+               "Accept it? [y/N] ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  if (answer != "y" && answer != "Y" && answer != "yes")
+    fail(Exit::not_met, "not accepted; nothing was changed");
+}
+
+void add_migrate_command(CLI::App& store, const Globals& globals) {
+  auto given = std::make_shared<RepairArguments>();
+  CLI::App& migrate =
+      add_command(store, "migrate", "Create or update the schema, so that nodes need not own it.");
+  migrate.add_option("--store", given->store.url, "The database, with the schema's owner as user.")
+      ->required()
+      ->type_name("URL");
+  migrate.add_option("--grant", given->roles, "Give this role the rights that a node needs.")
+      ->type_name("ROLE");
+  migrate.callback([&globals, given] {
+    const auto version = shardbus::migrate_store(given->options(globals), given->roles);
+    if (!version) fail_on_store(version.error());
+    print(globals, {{"schema", *version}},
+          [&](const Json&) { return "the schema has version " + std::to_string(*version) + "\n"; });
+  });
+}
 
 }  // namespace
 
@@ -29,7 +65,11 @@ void add_repair_commands(CLI::App& store, const Globals& globals) {
   CLI::App& accept = add_command(store, "accept",
                                  "Go on with a server that nodes refuse because it lacks commits.");
   accept.add_option("--store", given->store.url, "That one server.")->required()->type_name("URL");
+  accept.add_flag("--yes", given->yes, "Do not ask first, even on a terminal.");
   accept.callback([&globals, given] {
+    const bool interactive =
+        ::isatty(STDIN_FILENO) != 0 && ::isatty(STDOUT_FILENO) != 0 && ::isatty(STDERR_FILENO) != 0;
+    if (interactive && !globals.json && !given->yes) confirm_acceptance(given->options(globals));
     const auto age = shardbus::accept_store_history(given->options(globals));
     if (!age) fail_on_store(age.error());
     print(globals, {{"accepted", true}, {"age_ms", age->count()}}, [&](const Json&) {
@@ -51,6 +91,7 @@ void add_repair_commands(CLI::App& store, const Globals& globals) {
       return "shortened " + std::to_string(*cleared) + " leases to the lease time\n";
     });
   });
+  add_migrate_command(store, globals);
 }
 
 }  // namespace shardbusctl

@@ -1,4 +1,4 @@
-// `store accept` and `store clear-leases`.
+// `store accept`, `store clear-leases` and `store migrate`.
 #pragma once
 
 #include "ctl/cli_fwd.hpp"

@@ -14,6 +14,7 @@ namespace {
 // must notice a tool whose machine is gone, or its lock would outlive it by hours.
 constexpr const char* kToolSettings = R"(
   SET bytea_output = hex; SET default_transaction_isolation = 'read committed';
+  SET row_security = off;
   SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off; SET statement_timeout = 0;
   SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;
   SELECT set_config('synchronous_commit', 'on', false)
@@ -116,6 +117,7 @@ std::unique_ptr<Connection> connect_tool(const DriverOptions& options) {
          options.location + " is a connection pooler; use `store move` with the server's own URL");
   }
   db->script(kToolSettings);
+  if (db->times_transactions()) db->script("SET transaction_timeout = 0");
   return db;
 }
 

@@ -77,6 +77,10 @@ class Connection {
   }
   // As announced at the login. A pooler makes one up.
   [[nodiscard]] int server_process() const { return PQbackendPID(handle_.get()); }
+  // Whether the server has the setting transaction_timeout.
+  [[nodiscard]] bool times_transactions() const {
+    return PQserverVersion(handle_.get()) >= 170'000;
+  }
   void close() { handle_.reset(); }
   // The SQLSTATE of the last statement; empty unless the server refused it.
   [[nodiscard]] const std::string& error_state() const { return state_; }

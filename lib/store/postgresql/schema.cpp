@@ -72,9 +72,10 @@ std::string prepare_database(Connection& connection, const DriverOptions& option
     return identity;
   } catch (const ResultError& error) {
     if (connection.error_state() != "42501") throw;  // insufficient privilege
-    fail(
-        Errc::not_authorised,
-        error.status().text() + "; the user must own the schema shardbus, or be able to create it");
+    fail(Errc::not_authorised,
+         error.status().text() +
+             "; the user must own the schema shardbus, or be able to create it, unless its owner "
+             "runs `shardbusctl store migrate --grant USER`");
   }
 }
 

@@ -9,11 +9,12 @@ namespace {
 // A scan or a commit of a whole database may be silent for much longer than a node's call.
 constexpr milliseconds kBulkGrace = std::chrono::minutes(1);
 
-// Rows then come straight from an index, and no server default ends a long transaction.
+// Rows then come straight from an index, and no server default ends a long transaction. A policy
+// that would hide rows is an error instead.
 constexpr const char* kBulkSettingsSql = R"(
   SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
   SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off;
-  SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL jit = off;)";
+  SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL jit = off; SET LOCAL row_security = off;)";
 
 // Every commit writes to `writers` first. Rolling back to the savepoint frees it, and keeps the
 // snapshot.
@@ -57,10 +58,16 @@ class ServerRows final : public RowDatabase {
  public:
   explicit ServerRows(DriverOptions options) : options_(std::move(options)) {
     db_.set_grace(kBulkGrace);
+    if (!standby_ || Hosts(options_).size() == 1) return;
+    fail(Errc::store_unavailable, options_.location + ": only the standby " + db_.host() +
+                                      " answers, and it may lack the latest writes; wait for the "
+                                      "primary, or name the standby alone");
   }
 
   [[nodiscard]] Description describe() const override {
-    return {"postgresql", options_.location, identity_, schema_, true};
+    Description about{"postgresql", options_.location, identity_, schema_, true};
+    about.standby = standby_;
+    return about;
   }
 
   std::int64_t begin_read() override { return begin("REPEATABLE READ READ ONLY", ""); }
@@ -148,7 +155,10 @@ class ServerRows final : public RowDatabase {
 
  private:
   std::int64_t begin(const std::string& isolation, const std::string& then) {
-    db_.script(("BEGIN ISOLATION LEVEL " + isolation + ";" + kBulkSettingsSql + then).c_str());
+    const char* const untimed =
+        db_.times_transactions() ? "SET LOCAL transaction_timeout = 0;" : "";
+    db_.script(
+        ("BEGIN ISOLATION LEVEL " + isolation + ";" + untimed + kBulkSettingsSql + then).c_str());
     Rows now = db_.query("SELECT shardbus.now_ms()");
     now.next();
     return now.i64(0);
@@ -220,6 +230,7 @@ class ServerRows final : public RowDatabase {
   DriverOptions options_;
   std::unique_ptr<Connection> connection_ = Hosts(options_).connect_to_newest().connection;
   Connection& db_ = *connection_;
+  bool standby_ = is_standby(db_);
   std::string identity_ = prepare_database(db_, options_, {});
   std::uint32_t schema_ = schema_version(db_);
   RowTypes row_types_ = read_row_types(db_);
