@@ -2,15 +2,18 @@
 
 import contextlib
 import re
+import subprocess
 
+from daemons import SOURCE
 from ports import free_port
-from postgres import Postgres
-from replication import PgBouncer, Snapshot, Standby, forget_standby
+from postgres import Postgres, program
+from replication import Blank, PgBouncer, Snapshot, Standby, Upgraded, forget_standby
 from stored import Database
 from waiting import wait_until
 
 # SIGKILL keeps the page cache, so fsync would only slow the many starts down.
-SETTINGS = {"fsync": "off", "wal_keep_size": "256MB", "shared_buffers": "16MB"}
+SETTINGS = {"fsync": "off", "wal_keep_size": "256MB", "shared_buffers": "16MB",
+            "wal_level": "logical"}
 CONTENTS = """
 SELECT tablename, md5(query_to_xml(
   format('SELECT t::text FROM shardbus.%I t ORDER BY 1', tablename), true, false, '')::text)
@@ -68,6 +71,35 @@ class Replicated(Database, contextlib.ExitStack):
 
     def snapshot(self):
         return self.enter_context(Snapshot(self.server))
+
+    def dump(self, *options, listed=False):
+        """Gives a new server that has loaded a dump. If `listed`, the nodes' URL has its port."""
+        server = self.enter_context(Blank(self.server, self._spare_ports.pop(0) if listed else 0))
+        server.sql(f"CREATE DATABASE {self._name}")
+        text = subprocess.check_output([program("pg_dump"), *options, self.url], text=True)
+        server.sql(text, self.url_of(server))
+        return server
+
+    def logical_replica(self, listed=False):
+        replica = self.dump("--schema-only", listed=listed)
+        self._sql("CREATE PUBLICATION everything FOR ALL TABLES")
+        replica.sql(f"CREATE SUBSCRIPTION green CONNECTION '{self.url}' PUBLICATION everything",
+                    self.url_of(replica))
+        wait_until(lambda: not replica.sql(
+            "SELECT 1 FROM pg_subscription_rel WHERE srsubstate NOT IN ('r', 's')",
+            self.url_of(replica)), "the replica has copied all tables", 120)
+        return replica
+
+    def switch_to_green(self, green):
+        page = (SOURCE / "bin/docs/postgresql.md").read_text()
+        sequences, read_only = re.findall(r"```sql(.*?)```", page, re.S)
+        green.sql(sequences, self.url_of(green))
+        self.server.sql(read_only.replace("shop", self._name))
+        return self._use(green)
+
+    def upgrade(self):
+        self.server.stop()
+        self._use(self.enter_context(Upgraded(self.server, self.server.port)))
 
     def restore(self, snapshot):
         self.server.kill()

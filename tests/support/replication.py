@@ -1,11 +1,12 @@
 """Snapshots and standbys of a private PostgreSQL server, and a PgBouncer in front of one."""
 
 import contextlib
+import os
 import shutil
 
 from daemons import PATIENCE, Process
 from ports import free_port
-from postgres import Postgres
+from postgres import INITDB_OPTIONS, Postgres, program
 from proxy import Proxy
 from waiting import wait_until
 
@@ -13,6 +14,32 @@ from waiting import wait_until
 def forget_standby(server: Postgres) -> None:
     """From its next start, the server waits for no synchronous standby."""
     (server.folder / "data/postgresql.auto.conf").write_text("")
+
+
+class Blank(Postgres):
+    """A new system with another server's settings and password."""
+
+    def __init__(self, source: Postgres, port: int = 0) -> None:
+        super().__init__(source.settings | {"wal_retrieve_retry_interval": "100ms"}, port)
+        self.source, self.password = source, source.password
+
+    def _copy(self, template: object) -> None:
+        """All copies of the template would have one system identifier."""
+        self._complete("initdb", *INITDB_OPTIONS.split())
+
+
+class Upgraded(Blank):
+    """What pg_upgrade makes of a stopped server."""
+
+    def _create(self) -> None:
+        super()._create()
+        programs = os.path.dirname(program("postgres"))
+        for server in (self.source, self):
+            rules = server.folder / "data/pg_hba.conf"
+            rules.write_text("local all all trust\n" + rules.read_text())
+        self._complete("pg_upgrade", "--no-sync", "--username=postgres",
+                       f"--old-bindir={programs}", f"--new-bindir={programs}",
+                       f"--old-datadir={self.source.folder}/data", "--new-datadir=data")
 
 
 class Snapshot(Postgres):

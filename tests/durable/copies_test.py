@@ -1,0 +1,154 @@
+"""A cluster writes to one copy of its database, and follows it to another server."""
+
+import pytest
+from bank import Bank
+from daemons import Daemon, ctl
+from failover_test import check_refuses, total
+from http_cluster import HTTP
+from load import Load
+from nodes import LONG_LEASE
+from replicated import Replicated, check_alarms
+from several import sql
+from waiting import wait_until
+
+full = pytest.mark.full
+NAMES = [f"c{number}" for number in range(20)]
+HIDE_WAL = "REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn, pg_walfile_name FROM PUBLIC"
+
+
+@pytest.fixture
+def database():
+    with Replicated(2) as replicated:
+        yield replicated
+
+
+def as_ordinary_owner(database):
+    name = database.url.rpartition("/")[2]
+    sql(database, f"CREATE ROLE app LOGIN PASSWORD '{database.server.password}'; "
+                  f"GRANT CREATE ON DATABASE {name} TO app")
+    as_superuser = database.url_with
+    database.url_with = lambda port=None: as_superuser().replace("//postgres:", "//app:")
+
+
+def promoted_clone(database):
+    database.add_standby()
+    database.standby.catch_up()
+    database.standby.promote()
+    return database.standby
+
+
+@pytest.mark.parametrize("make_copy", [
+    Replicated.dump, *(pytest.param(one, marks=full) for one in (
+        Replicated.logical_replica, Replicated.snapshot, promoted_clone))])
+def test_a_node_on_a_copy_gets_no_shards_and_disturbs_nobody(start, database, make_copy):
+    database.ports = right = [database.server.port]
+    cluster = start(2)
+    member, newcomer = cluster.members
+    assert newcomer.stop() == 0
+    assert {member.add(name) for name in NAMES} == {1}
+    database.ports = [make_copy(database).port]
+    newcomer.start(wait=False).daemon.wait_for_log("is a copy of the database")
+    database.drop_connections()
+    assert {newcomer.add(name) for name in NAMES} == {2}
+    assert set(member.owners()) == {member.name} and not member.logged("store.refused")
+    assert "is a copy" in newcomer.admin("status")["held_back"]
+    database.ports = right
+    assert member.stop() == 0
+    member.start()
+    assert {member.add(name) for name in NAMES} == {3}
+    assert newcomer.stop() == 0
+    newcomer.start()
+    wait_until(lambda: newcomer.name in member.owners(), "it gets shards with the right URL")
+    assert len(database.events("counter")) == 3 * len(NAMES)
+
+
+def after_a_failover(start, database):
+    database.add_standby()
+    node = start(1, *HTTP)[1]
+    node.add("c", 2)
+    database.switch_over()
+    node.add("c", 3)
+    return node
+
+
+@full
+def test_a_retired_server_on_a_later_timeline_is_passed_over(start, database):
+    node = after_a_failover(start, database)
+    assert node.stop() == 0
+    retired, new = database.server, database.dump(listed=True)
+    retired.stop()
+    assert node.start().add("c", 5) == 10
+    database.boot_outdated(retired)
+    assert node.restart(kill=False).add("c") == 11
+    new.stop()
+    check_refuses(node)
+    database.check_outdated_are_unchanged()
+    new.start()
+    assert total(node) in (11, 12)  # the add that timed out may still be retried
+
+
+@full
+def test_copies_that_have_diverged_are_both_refused(start, database):
+    node, both = start(1)[1], database.ports
+    assert node.stop() == 0
+    servers = [database.server, database.dump(listed=True)]
+    for adds, server in enumerate(servers, 1):
+        database.ports = [server.port]
+        node.start().add("c", adds)
+        assert node.stop() == 0
+    database.ports = both
+    with Daemon("--store", database.url_with()) as daemon:
+        daemon.wait_for_log("have diverged")
+        assert daemon.log().count(" s ago") >= 2
+    assert ctl("store", "accept", "--store", database.url_of(servers[1])).returncode == 0
+    assert total(node.start()) == 2
+
+
+@full
+@pytest.mark.parametrize("change", ["pg_upgrade", "blue_green"])
+def test_the_bank_follows_its_database_to_another_system(start, database, change):
+    database.add_standby()
+    cluster = start(3, *HTTP, account_shards=16)
+    bank = Bank(30)
+    with Load(cluster, bank.transfer, 12, rest=0.05) as load:
+        load.advance(60)
+        database.switch_over()
+        load.advance(60)
+        if change == "pg_upgrade":
+            database.upgrade()
+        else:
+            green = database.logical_replica(listed=True)
+            database.drop_connections()
+            load.advance(60)
+            assert [node.logged("store.failed_over") for node in cluster] == [1, 1, 1]
+            database.switch_to_green(green)
+        load.advance(120)
+    bank.audit(cluster)
+    for node in cluster:
+        check_alarms(node, 0)
+
+
+def test_a_node_goes_on_when_the_wal_functions_are_revoked(start, database):
+    as_ordinary_owner(database)
+    node = start(1, *LONG_LEASE)[1]
+    node.add("c")
+    sql(database, HIDE_WAL)
+    database.drop_connections()
+    assert node.add("c") == 2
+    assert not node.logged("store.refused") and not node.logged("store.failed_over")
+
+
+@full
+def test_a_new_node_passes_over_a_former_primary_without_the_wal_functions(start, database):
+    as_ordinary_owner(database)
+    sql(database, HIDE_WAL)
+    database.add_standby()
+    member, newcomer = start(2).members
+    assert newcomer.stop() == 0
+    former = database.switch_over()
+    assert {member.add(name) for name in NAMES} == {1}
+    database.boot_outdated(former)
+    newcomer.start()
+    wait_until(lambda: newcomer.name in member.owners(), "the newcomer has shards")
+    assert {newcomer.add(name) for name in NAMES} == {2}
+    database.check_outdated_are_unchanged()
