@@ -102,8 +102,15 @@ def test_the_last_node_commits_what_the_hooks_of_its_worker_change(tmp_path, sho
 
     @shardbus.host("sink", shards=1)
     class Sink:
+        def __init__(self):
+            self.buffer = []
+
         def note(self, text):
-            notes.append(text)
+            self.buffer.append(text)
+
+        @shardbus.on_deactivate
+        def flush(self, reason):
+            notes.extend(self.buffer)
 
     @shardbus.host("shop", shards=4, persistence="state")
     class Shop:

@@ -106,6 +106,9 @@ shardbus_seeds(canary_at_drained_node --versions --seed 14771555609 --seeds 1)
 # In this one an operator moves a shard whose handler awaits an ask behind a backlog.
 shardbus_seeds(move_awaits_backlog --overload --seed 686875403 --seeds 1)
 
+# In this one a removed node has tells for a shard whose lease another node keeps.
+shardbus_seeds(leaver_without_lease --refusals --seed 82 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -105,13 +105,6 @@ bool RemoteBackend::host_leaves(const EntityShard& shard) {
   return worker != nullptr && worker->leaving && worker->has_deadline;
 }
 
-bool RemoteBackend::has_worker_hooks(const EntityShard& shard) {
-  return std::ranges::any_of(workers_.hosts_of(*shard.kind.info), [&](const Worker* worker) {
-    const auto found = worker->behaviours.find(shard.kind.info->name);
-    return found != worker->behaviours.end() && found->second.deactivation_hook;
-  });
-}
-
 bool RemoteBackend::keeps_objects(const EntityShard& shard) {
   const Worker* const worker = workers_.assigned(shard);
   return worker != nullptr && worker->transfer && !worker->leaving && shard.kind.local == nullptr;

@@ -50,7 +50,6 @@ class RemoteBackend final : public Backend {
   std::uint64_t worker_of(const EntityShard& shard) override;
   bool awaits_its_worker(const EntityShard& shard) override;
   bool host_leaves(const EntityShard& shard) override;
-  bool has_worker_hooks(const EntityShard& shard) override;
   bool keeps_objects(const EntityShard& shard) override;
   bool prepare_host(EntityShard& shard, bool large) override;
   void detach(EntityShard& shard, Ending ending) override;

@@ -92,12 +92,13 @@ void WorkerDirectory::configure(const TypeInfo& type) {
     add_missing(merged.methods, other.methods, &MethodOptions::name);
     add_missing(merged.lifecycle.redelivery, other.lifecycle.redelivery, &Redelivery::method);
     merged.view |= other.view;
+    merged.deactivation_hook |= other.deactivation_hook;
     std::string& hook = merged.lifecycle.on_dead_letter;
     if (hook.empty()) hook = other.lifecycle.on_dead_letter;
   }
   merged.version = 0;
   merged.handlers.reset();
-  merged.deactivation_hook = false;
+  entities_.table.kind(type).worker_hooks = std::exchange(merged.deactivation_hook, false);
   entities_.activations.configure(entities_.table.kind(type), std::move(merged));
 }
 

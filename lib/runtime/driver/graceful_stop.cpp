@@ -129,7 +129,7 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   const bool asked =
       parts.asks.slots().any([&parts](const Asks::Ask& ask) { return is_awaited(parts, ask); });
   const bool late = parts.context.now >= parts.entities.deadlines.cutoff();
-  if ((!asked || late) && parts.entities.moves.start_worker_hooks()) return "deactivation hooks";
+  if ((!asked || late) && parts.entities.moves.start_last_hooks()) return "deactivation hooks";
   // The workers of a last node may still answer through ports that they have kept.
   if (parts.standing.others_stay || !asked)
     parts.session_closer.drain(DrainScope::all, parts.standing);

@@ -110,8 +110,10 @@ void DurableRuntime::release_when_idle() {
   closed_ = std::ranges::all_of(committers_, &Committer::idle);
   for (const DurableShard& one : table_.shards()) {
     EntityShard& shard = one.entities;
+    // Another node may keep it for good. The stop counts the messages that wait for it.
+    if (one.epoch == 0 && busy.contains(&shard) && obstacle(shard).leased_elsewhere) continue;
     closed_ &= !busy.contains(&shard) && shard.turns == 0 && !shard.draining() &&
-               !shard.owes_hooks && vacate(shard);
+               !(shard.kind.owes_hooks && shard.active > 0) && vacate(shard);
   }
 }
 

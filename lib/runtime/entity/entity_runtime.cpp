@@ -15,7 +15,7 @@ void EntityRuntime::host(const TypeInfo& type, EntityType definition) {
 }
 
 bool EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
-  if (shard.draining() || shard.untracked) return false;
+  if (shard.draining() || shard.untracked || shard.kind.owes_hooks) return false;
   const Cell* const cell = shard.cells.find(id);
   if (cell != nullptr && (cell->phase() != core::Phase::inactive || !cell->work->mailbox.empty()))
     return false;

@@ -125,7 +125,9 @@ struct EntityKind {
   bool has_special_methods = false;  // with an option that a plain inline call would ignore
   bool overlaps = false;             // has methods that are not exclusive
   bool reentrant = false;
-  bool congested = false;                            // see LoadShedder
+  bool worker_hooks = false;  // one of its workers has declared a deactivation hook
+  bool owes_hooks = false;    // the node has left, and deactivates its entities before it stops
+  bool congested = false;     // see LoadShedder
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;
@@ -188,7 +190,6 @@ struct EntityShard {
   bool releasing = false;      // such a worker has yet to return it
   bool sealed = false;         // its states are being sent, so no message may run
   bool faulted = false;        // a save has failed during this move
-  bool owes_hooks = false;     // its node has left, and keeps the lease until they have run
   std::uint32_t database = 0;  // of a durable one
   ShardMeters load;
   std::size_t active = 0;

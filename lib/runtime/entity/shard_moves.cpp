@@ -187,7 +187,6 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
   }
   shard.cells = CellMap(context_.config.id_secret);
   shard.patience = {};
-  shard.owes_hooks = false;
   shard.backend = nullptr;
   shard.mode = Mode::serving;
   shard.sealed = false;
@@ -275,7 +274,9 @@ void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
   work.cell->life = old->life;
   work.cell->work = std::exchange(old->work, nullptr);
   parts_.table.schedule(work);
-  for (const std::shared_ptr<Turn>& turn : work.turns) parts_.faults.lose_tells(turn->letters);
+  for (const std::shared_ptr<Turn>& turn : work.turns) {
+    if (host != HostFate::rolled_back) parts_.faults.lose_tells(turn->letters);
+  }
   parts_.turns.abandon(work, old, why, host);
 }
 
@@ -430,22 +431,33 @@ void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why,
 }
 
 void ShardMoves::give_up_states() {
+  for (EntityKind& kind : parts_.table.kinds())
+    kind.owes_hooks = kind.behaviour.hooks || kind.worker_hooks;
   for (EntityShard* const shard : parts_.table.shards()) {
     if (shard->mode == Mode::moving || shard->mode == Mode::arriving) continue;
     lose_saved(*shard);
     if (shard->kind.behaviour.hooks) drain(*shard, Mode::closing);
-    shard->owes_hooks = shard->backend->has_worker_hooks(*shard);
   }
   lost_.log();
 }
 
-bool ShardMoves::start_worker_hooks() {
+bool ShardMoves::start_last_hooks() {
+  constexpr int kRoundsMax = 8;  // hooks may call each other without end
   bool started = false;
   for (EntityShard* const shard : parts_.table.shards()) {
-    if (!std::exchange(shard->owes_hooks, false) || shard->active == 0) continue;
+    if (!shard->kind.owes_hooks || shard->active == 0 || shard->draining()) continue;
+    if (hook_rounds_ == kRoundsMax) {
+      shard->kind.owes_hooks = false;
+      context_.listener->log(LogLevel::warn, "entity.forced_stop",
+                             "type=" + shard->kind.info->name +
+                                 " shard=" + std::to_string(shard->id.value) +
+                                 " reason=deactivation hooks keep activating its entities");
+      continue;
+    }
     drain(*shard, Mode::closing);
     started = true;
   }
+  if (started) ++hook_rounds_;
   return started;
 }
 

@@ -79,8 +79,8 @@ class ShardMoves {
   // The node has left: counts the states that nobody took, and runs the hooks of this process.
   void give_up_states();
   // Those of workers follow later, since a deactivation ends the work that answers kept ports.
-  // False: none was left to start.
-  bool start_worker_hooks();
+  // So do those of entities that other hooks have activated. False: none was left to start.
+  bool start_last_hooks();
 
   // Ends drains that make no progress.
   void tick();
@@ -108,6 +108,7 @@ class ShardMoves {
   Parts parts_;
   LostStates lost_;
   std::vector<EntityShard*> draining_;
+  int hook_rounds_ = 0;
 };
 
 }  // namespace shardbus::runtime

@@ -157,7 +157,8 @@ struct Turn {
 enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store, entity };
 
 // Outbox messages whose host died while they ran are suspected of having killed it.
-enum class HostFate : std::uint8_t { alive, died };
+// `rolled_back`: the host is alive, and the database has refused the entity's changes.
+enum class HostFate : std::uint8_t { alive, died, rolled_back };
 
 // The start of the reason for abandoning the turns of a worker whose session has ended.
 inline constexpr std::string_view kWorkerGone = "the worker that had the message is gone";
@@ -213,8 +214,6 @@ class Backend {
   virtual void drain(EntityShard& /*shard*/) {}
   // Whether a shard that has drained to change its host should stay a little longer.
   virtual bool keeps(const EntityShard& /*shard*/) { return false; }
-  // Whether a worker of the type has declared a deactivation hook.
-  virtual bool has_worker_hooks(const EntityShard& /*shard*/) { return false; }
   // Identifies the worker that runs the shard; 0: none does.
   virtual std::uint64_t worker_of(const EntityShard& /*shard*/) { return 0; }
   // Whether no host can take the shard before that worker has finished all its handlers.
