@@ -70,7 +70,7 @@ def node(request, cluster, database, tmp_path):
         with contextlib.closing(sqlite3.connect(path, PATIENCE)) as file:
             file.executescript(TRIGGER.format("INSERT") + TRIGGER.format("UPDATE"))
     yield node
-    assert node.counter("leases_lost") == 0 and "store.failed" not in node.log()
+    assert node.counter("leases_lost") == 0
 
 
 def cities_of(show):
@@ -90,6 +90,7 @@ def test_only_the_refused_calls_fail(node):
         assert isinstance(error, shardbus.InvalidArgument) and "by_city" in str(error)
         assert error.cause == "row_refused"
         assert shows[number].ask("visit", "Rome", PATIENCE) == 1
+    assert "store.failed" not in node.log()
 
 
 def test_retries_find_the_culprit_among_the_calls_of_one_entity(node):
@@ -120,3 +121,15 @@ def test_a_refused_hook_leaves_the_stored_state(node):
     show.tell("$passivate")
     node.daemon.wait_for_log("store.row_refused")
     assert cities_of(show) == ["Bonn"]
+
+
+@pytest.mark.parametrize("node", ["postgresql"], indirect=True)
+def test_no_call_is_blamed_while_the_database_refuses_everything(node, database):
+    sql(database, """CREATE FUNCTION public.halt() RETURNS trigger LANGUAGE plpgsql AS
+                       $$BEGIN RAISE USING ERRCODE = '54000'; END$$;
+                     CREATE TRIGGER halt BEFORE INSERT OR UPDATE ON shardbus.writers
+                       EXECUTE FUNCTION public.halt()""")
+    ask = node.client.entity("show", "first").ask_future("visit", "Oslo", PATIENCE)
+    wait_until(lambda: ask.done() or node.counter("commit_retries"), "the commit has failed")
+    sql(database, "DROP TRIGGER halt ON shardbus.writers")
+    assert ask.result() == 2

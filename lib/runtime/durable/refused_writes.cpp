@@ -74,6 +74,13 @@ bool RefusedWrites::roll_back(Batch& batch, const Status& error) {
     const CallPtr* const call = std::get_if<CallPtr>(&output);
     if (call != nullptr && (*call)->writes) writers.push_back(call->get());
   }
+  for (const Call* const call : writers) {
+    if (!call->is_tell && !call->operation.empty())
+      suspect(*call, writers.size() == 1 && call->from_outbox ? why : "");
+  }
+  if (writers.empty() && shard.entities.kind.owes_hooks)
+    entities_.faults.note_loss(shard.entities, "the database refused what a deactivation hook of " +
+                                                   shard.type() + " changed");
   fail(shard, std::move(own), writers.size() == 1 ? writers.front() : nullptr, why);
   fail(shard, std::move(later), nullptr, why);
   // Its outbox and reminders go on at once, unless a hook would only be refused again.
@@ -96,7 +103,7 @@ void RefusedWrites::discard_entity(Record& record, const std::string& why) {
   std::uint64_t& last = fenced[OutputSource::of(record.id).entity];
   last = std::max(last, record.activation);
   if (Cell* const cell = shard.entities.cells.find(record.id))
-    entities_.moves.host_lost(shard.entities, *cell, why, HostFate::alive);
+    entities_.moves.host_lost(shard.entities, *cell, why, HostFate::rolled_back);
   if (const auto replies = shard.late_replies.extract(record.id))
     entities_.outputs.fail_unsaved(replies.mapped());
   if (const auto sends = shard.late_sends.extract(record.id)) {
@@ -117,8 +124,6 @@ void RefusedWrites::fail(const DurableShard& shard, Held outputs, const Call* cu
     }
     Call& call = *std::get<CallPtr>(output);
     const bool final = &call == culprit;
-    if (call.writes && !call.is_tell && !call.operation.empty())
-      suspect(call, final && call.from_outbox ? why : "");
     entities_.calls.fail(call,
                          ReplyView::of(row_refusal(final ? Errc::invalid_argument : passing, why)));
   }

@@ -107,7 +107,15 @@ class ServerSession final : public Session {
   }
 
   std::vector<Outcome> commit(const Commit& commit) override {
-    std::vector<Outcome> outcomes = send(commit, commit.fenced_revisions);
+    std::vector<Outcome> outcomes;
+    try {
+      outcomes = send(commit, commit.fenced_revisions);
+    } catch (const ResultError& error) {
+      std::size_t writes = 0;
+      for (const ShardCommit& shard : commit.shards) writes += shard.writes.size();
+      if (error.status().cause() == kCauseRowRefused && writes == 1) require_writable();
+      throw;
+    }
     if (has_changes(commit) && std::ranges::count(outcomes, Outcome::committed) > 0)
       acknowledge(commit.writer, commit.number);
     return outcomes;
@@ -251,6 +259,15 @@ class ServerSession final : public Session {
       if (!fenced_revisions || db_->error_state() != "23505") throw;
     }
     return send(commit, false);  // An event exists already. This finds its shard.
+  }
+
+  // A server that refuses all writes, as before a wraparound, may use the SQLSTATE of a bad row.
+  void require_writable() {
+    try {
+      renew({}, {});
+    } catch (const ResultError& error) {
+      fail(Errc::store_unavailable, error.status().text());
+    }
   }
 
   void acknowledge(std::uint64_t writer, std::uint64_t number) {
