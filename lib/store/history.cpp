@@ -35,8 +35,19 @@ bool History::lacks(const Server& server, std::uint64_t writer, const Acknowledg
   return stored != 0 || last.time_ms - (last.foreign ? kSharedMs : 0) >= server.pruned_before_ms;
 }
 
+bool History::is_other_system(const Server& server) const {
+  return server.system != 0 && admitted_.system != 0 && server.system != admitted_.system &&
+         acceptance_of(server.timeline) - acceptance_of(timeline_) <= 1;
+}
+
+bool History::is_copy(const Server& server) const {
+  const std::lock_guard lock(mutex_);
+  return is_other_system(server);
+}
+
 History::Verdict History::judge_contents(const Server& server) {
   for (const ServerMark& other : others_) {
+    if (other.proof != ServerMark::Proof::passed) continue;
     if (other.reached && other.system != server.system) return Verdict::former_in_use;
     if (last_commit(server, other.writer) < other.commit) return Verdict::commits_missing;
   }
@@ -50,9 +61,12 @@ History::Verdict History::judge_contents(const Server& server) {
 History::Verdict History::admit(const Server& server) {
   const std::lock_guard lock(mutex_);
   if (server.run == run_) return Verdict::intact;
-  if (server.system != 0 && admitted_.system != 0 && server.system != admitted_.system &&
-      acceptance_of(server.timeline) == acceptance_of(timeline_))
-    return judge_contents(server);
+  if (is_other_system(server)) {
+    // Whoever has raised its acceptance knew only the commits of their own cluster.
+    const Verdict verdict = judge_contents(server);
+    if (verdict != Verdict::successor || acceptance_of(server.timeline) == acceptance_of(timeline_))
+      return verdict;
+  }
   if (server.timeline < std::max(timeline_, required_)) return Verdict::former_primary;
   bool lost_commits = false;
   for (const auto& [writer, last] : acknowledged_) {
@@ -86,6 +100,12 @@ void History::require(const Timeline& seen, std::int64_t now_ms) {
 
 void History::set_others(std::vector<ServerMark> marks) {
   const std::lock_guard lock(mutex_);
+  // A newcomer's word decides nothing, but it may have found a new primary among this node's hosts.
+  for (const ServerMark& mark : marks) {
+    if (mark.proof != ServerMark::Proof::passed && mark.run != admitted_.run >> 11U &&
+        std::ranges::count(others_, mark.run, &ServerMark::run) == 0)
+      run_ = 0;
+  }
   others_ = std::move(marks);
 }
 

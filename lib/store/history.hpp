@@ -15,7 +15,7 @@ namespace shardbus::store {
 // with everything that was acknowledged. So no commit disappears within a timeline.
 //
 // Promotions order only the servers of one *system*. A dump, a logical replica or an upgraded
-// server is another, and is judged by its contents, unless it has a later acceptance.
+// server is another, and is judged by its contents, unless an operator has accepted it.
 //
 // Threads: safe from any.
 class History {
@@ -42,7 +42,8 @@ class History {
     successor,      // it is of another system, and is admitted once it has a later acceptance
   };
 
-  // The upper part of a timeline, which outranks all promotions.
+  // The upper part of a timeline, which outranks all promotions. A node that changes to another
+  // system adds one, and an operator sets it to the time.
   static constexpr std::uint64_t acceptance_of(std::uint64_t timeline) { return timeline >> 20U; }
 
   // Renewals are stored as commits of `renewer`, so that an idle node notices a restore too.
@@ -50,6 +51,8 @@ class History {
   explicit History(std::uint64_t renewer) : renewer_(renewer) {}
 
   Verdict admit(const Server& server);
+  // Whether `admit` would judge it by its contents. Such a server is the last choice.
+  [[nodiscard]] bool is_copy(const Server& server) const;
   // What another store of the cluster has got from `timeline`.
   void require(const Timeline& seen, std::int64_t now_ms);
   // See ServerWitness. All are of this database.
@@ -77,6 +80,7 @@ class History {
 
   [[nodiscard]] bool lacks(const Server& server, std::uint64_t writer,
                            const Acknowledged& last) const;
+  [[nodiscard]] bool is_other_system(const Server& server) const;
   Verdict judge_contents(const Server& server);
 
   const std::uint64_t renewer_;

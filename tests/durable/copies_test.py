@@ -62,6 +62,41 @@ def test_a_node_on_a_copy_gets_no_shards_and_disturbs_nobody(start, database, ma
     assert len(database.events("counter")) == 3 * len(NAMES)
 
 
+@full
+def test_a_newcomer_on_the_new_primary_makes_the_members_look_for_it(start, database):
+    database.add_standby()
+    member, newcomer = start(2).members
+    assert newcomer.stop() == 0
+    database.standby.catch_up()
+    database.promote()
+    newcomer.start()
+    assert {member.add(name) for name in NAMES} == {1}
+    assert len(database.events("counter")) == len(NAMES)
+
+
+@full
+def test_a_logical_replica_is_the_last_choice_even_if_it_is_listed_first(start, database):
+    node = start(1)[1]
+    assert node.stop() == 0
+    database.ports = [database.logical_replica().port, database.server.port]
+    node.start().add("c", 3)
+    assert len(database.events("counter")) == 3
+
+
+@full
+def test_a_rolling_restart_changes_to_a_new_url_once_the_old_server_is_gone(start, database):
+    cluster = start(2, "--leave-timeout", "3s", "--lease-time", "2s")
+    assert {cluster[1].add(name) for name in NAMES} == {1}
+    database.ports = [database.dump().port]
+    database.server.stop()
+    for node in cluster:
+        node.daemon.wait_for_log("store.disconnected")
+    for node in cluster:
+        node.stop()
+        node.start()
+    assert {cluster[1].add(name) for name in NAMES} == {2}
+
+
 def after_a_failover(start, database):
     database.add_standby()
     node = start(1, *HTTP)[1]

@@ -13,7 +13,7 @@ shardbus_test(store drivers COST 150
 target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}")
 # It installs PostgreSQL from conda-forge.
 shardbus_python_test(store newest_postgresql SCRIPT newest_postgresql_test.py FULL
-                     NEEDS store_drivers COST 150)
+                     NEEDS store_drivers shardbusd shardbusctl COST 150)
 
 add_executable(store_commit_rate commit_rate.cpp)
 shardbus_test_settings(store_commit_rate)

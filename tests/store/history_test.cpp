@@ -92,16 +92,17 @@ TEST_F(OtherSystems, AreJudgedByContentsAndNotByTimeline) {
 }
 
 TEST_F(OtherSystems, WaitForTheMembersAndTheirLastWrites) {
-  history.set_others({{.system = 1, .reached = true}});
+  history.set_others({{.system = 1, .reached = true, .proof = ServerMark::Proof::passed}});
   EXPECT_EQ(meet_copy(1, 5), former_in_use);
-  history.set_others({{.system = 1, .writer = 4, .commit = 8}});
+  history.set_others({{.system = 1, .writer = 4, .commit = 8, .proof = ServerMark::Proof::passed}});
   EXPECT_EQ(meet_copy(1, 5, 7), commits_missing);
   EXPECT_EQ(meet_copy(1, 5, 8), successor);
   EXPECT_EQ(history.mark(false, 100).commit, 5);
 }
 
 TEST_F(OtherSystems, MayLackCommitsIfAnOperatorHasAcceptedThem) {
-  EXPECT_EQ(meet_copy(kAccepted + 1, 4), rolled_back);
+  EXPECT_EQ(meet_copy(kAccepted + 1, 4), commits_missing) << "only another cluster has";
+  EXPECT_EQ(meet_copy(1'700'000'000 * kAccepted + 1, 4), rolled_back);
 }
 
 }  // namespace

@@ -31,6 +31,7 @@ class ServerProof {
                          : std::ranges::count(standard, own.run, &ServerMark::run) > 0)
       return pass();
     const auto live = std::ranges::find(standard, true, &ServerMark::reached);
+    stranded_ = live == standard.end();
     if (live == standard.end() || !own.reached) {
       both_live_since_ = kNever;
       return;
@@ -41,6 +42,8 @@ class ServerProof {
   }
   void pass() { proof_ = Proof::passed; }
   [[nodiscard]] Proof proof() const { return proof_; }
+  // Whether it waits for members that have lost their server, which can take any time.
+  [[nodiscard]] bool is_stalled() const { return proof_ == Proof::pending && stranded_; }
 
  private:
   static std::vector<ServerMark> standard_of(const std::vector<Peer>& peers) {
@@ -57,6 +60,7 @@ class ServerProof {
 
   Proof proof_ = Proof::pending;
   Time both_live_since_ = kNever;
+  bool stranded_ = false;
 };
 
 }  // namespace shardbus::placement

@@ -45,7 +45,7 @@ class ControlPlane {
   // Another side of this cluster outranks this one, and has run beside it since `since`.
   void on_outranked(Time now, Time since, const std::string& reason);
   void on_hosted_types(Time now, std::vector<HostedType> hosts);
-  // Takes this node's database servers, and gives those of the members that use the cluster's.
+  // Takes this node's database servers, and gives those of the other members.
   std::vector<ServerMark> exchange_servers(std::vector<ServerMark> own);
   // This node's busy time: about once a second, while wants_busy().
   void on_busy(Time now, BusyReport report);

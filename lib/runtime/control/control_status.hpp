@@ -44,7 +44,8 @@ struct ControlStatus {
   std::string differs{};  // in which setting of a type from the cluster; empty: none
   // Names of nodes that are no members (any more), as far as this node remembers them.
   std::map<NodeKey, std::string> strangers{};
-  std::string held_back{};  // "below minimum members: 1 of 3, not allocating"; empty: nothing is
+  std::string held_back{};     // "below minimum members: 1 of 3, not allocating"; empty: nothing is
+  bool awaits_server = false;  // it takes no durable shards while the others lack their database
 };
 
 // One change of the table, as this node learned it. `told`: by a delta; else the node pulled the

@@ -44,9 +44,7 @@ std::vector<ServerMark> ServerCheck::others() const {
   for (const Member& member : roster_.set().members) {
     const Digest* const heard = directory_.digest_of(member.node.key);
     if (heard == nullptr || member.node.key == context_.self) continue;
-    for (const ServerMark& mark : heard->traits.servers) {
-      if (mark.proof == ServerMark::Proof::passed) marks.push_back(mark);
-    }
+    marks.insert(marks.end(), heard->traits.servers.begin(), heard->traits.servers.end());
   }
   return marks;
 }

@@ -26,10 +26,10 @@ class ServerCheck {
   [[nodiscard]] bool passed() const {
     return own_.empty() || proof_.proof() == ServerMark::Proof::passed;
   }
+  [[nodiscard]] bool is_stalled() const { return proof_.is_stalled(); }
   // Empty unless it has failed.
   [[nodiscard]] std::string refusal() const;
   [[nodiscard]] std::vector<ServerMark> own() const;
-  // Of the members that have passed.
   [[nodiscard]] std::vector<ServerMark> others() const;
 
  private:

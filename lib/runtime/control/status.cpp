@@ -48,6 +48,7 @@ ControlStatus ControlPlane::status() const {
   status.table = table().version;
   status.min_members = config.min_members;
   status.downing = downing::to_text(config.downing);
+  status.awaits_server = parts.servers.is_stalled();
   status.held_back = parts.allocator.held_back();
   if (status.held_back.empty()) status.held_back = parts.servers.refusal();
   if (status.held_back.empty()) status.held_back = parts.own_types.cut_off();

@@ -101,6 +101,8 @@ std::string why_not_ready(const ClusterView& view, std::uint32_t members) {
     return std::to_string(status.handoffs.size()) + " shards are moving";
   }
   for (const HostedType& host : view.hosts) {
+    // A rolling restart onto a new server has to get past this node.
+    if (status.awaits_server && host.placement.persistence != Persistence::none) continue;
     const TypeTable* type = find(*view.table, host.name);
     if (type == nullptr) return "type " + host.name + " has no shards given out";
     if (gets_shards(view, host) && waits_for_share(*type, status.self.key)) {

@@ -21,7 +21,10 @@ class ServerSource final : public SessionSource {
     }
     std::optional<Status> refusal;
     const auto known = [this](std::uint64_t run) { return history_->is_current(run); };
-    for (Hosts::Found& server : hosts_.connect(false, known)) {
+    std::vector<Hosts::Found> found = hosts_.connect(false, known);
+    std::ranges::stable_partition(
+        found, [this](const auto& one) { return !history_->is_copy(one.facts); });
+    for (Hosts::Found& server : found) {
       try {
         return open(server);
       } catch (const ResultError& error) {

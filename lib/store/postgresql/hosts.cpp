@@ -48,6 +48,8 @@ bool outranks(const History::Server& one, const History::Server& other) {
 
 // Each is read again after all others, or a live replica could seem to be ahead of its source.
 Hosts::Found& most_complete(std::vector<Hosts::Found>& rivals, const DriverOptions& options) {
+  std::ranges::stable_partition(rivals,
+                                [](const auto& one) { return !is_subscriber(*one.connection); });
   for (Hosts::Found& one : rivals) read_commits(*one.connection, options, one.facts);
   std::string last_writes;
   for (Hosts::Found& one : rivals) {

@@ -76,6 +76,11 @@ bool is_standby(Connection& db) {
   return db.query("SELECT WHERE pg_is_in_recovery()").next();
 }
 
+bool is_subscriber(Connection& db) {
+  return db.query("SELECT FROM pg_subscription_rel WHERE srrelid = 'shardbus.writers'::regclass")
+      .next();
+}
+
 void tolerate_hidden_wal(Connection& db) {
   db.script(kTolerantTimelineSql);
 }
