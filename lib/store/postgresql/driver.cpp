@@ -22,8 +22,8 @@ class ServerSource final : public SessionSource {
     std::optional<Status> refusal;
     const auto known = [this](std::uint64_t run) { return history_->is_current(run); };
     std::vector<Hosts::Found> found = hosts_.connect(false, known);
-    std::ranges::stable_partition(
-        found, [this](const auto& one) { return !history_->is_copy(one.facts); });
+    std::stable_partition(found.begin(), found.end(),
+                          [this](const auto& one) { return !history_->is_copy(one.facts); });
     for (Hosts::Found& server : found) {
       try {
         return open(server);
@@ -62,6 +62,7 @@ class ServerSource final : public SessionSource {
 
   History::Verdict examine(Hosts::Found& server) {
     History::Server found = server.facts;
+    found.system = read_system(*server.connection);
     found.pruned_before_ms = unix_now_ms() - kWriterRetention.count();
     read_commits(*server.connection, options_, found);
     return history_->admit(found);

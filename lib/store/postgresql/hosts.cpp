@@ -37,6 +37,14 @@ std::vector<Dialer::Overrides> split_hosts(const DriverOptions& options) {
   return hosts.size() > 1 ? hosts : whole;
 }
 
+History::Server facts_for_ranking(Connection& db, const DriverOptions& options) {
+  History::Server facts = identify(db, options);
+  facts.system = read_system(db);
+  // Where the WAL functions are hidden, a standby shows its primary's timeline.
+  if (is_standby(db)) facts.timeline = 0;
+  return facts;
+}
+
 // `other` is on no later timeline.
 bool outranks(const History::Server& one, const History::Server& other) {
   if (other.timeline == 0 || one.run == other.run ||
@@ -48,8 +56,8 @@ bool outranks(const History::Server& one, const History::Server& other) {
 
 // Each is read again after all others, or a live replica could seem to be ahead of its source.
 Hosts::Found& most_complete(std::vector<Hosts::Found>& rivals, const DriverOptions& options) {
-  std::ranges::stable_partition(rivals,
-                                [](const auto& one) { return !is_subscriber(*one.connection); });
+  std::stable_partition(rivals.begin(), rivals.end(),
+                        [](const auto& one) { return !is_subscriber(*one.connection); });
   for (Hosts::Found& one : rivals) read_commits(*one.connection, options, one.facts);
   std::string last_writes;
   for (Hosts::Found& one : rivals) {
@@ -92,9 +100,7 @@ std::vector<Hosts::Found> Hosts::connect(bool patient,
       server.connection = std::make_unique<Connection>(dialers_[host].dial(limit, refusals),
                                                        options_, stop_descriptor_);
       if (patient) server.connection->set_grace(limit);
-      if (size() > 1) server.facts = identify(*server.connection, options_);
-      // Where the WAL functions are hidden, a standby shows its primary's timeline.
-      if (size() > 1 && is_standby(*server.connection)) server.facts.timeline = 0;
+      if (size() > 1) server.facts = facts_for_ranking(*server.connection, options_);
     } catch (const ResultError& error) {
       if (error.status().code() == Errc::not_authorised) code = Errc::not_authorised;
       problems += (problems.empty() ? "" : "; ") + error.status().text();

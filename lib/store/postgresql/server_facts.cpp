@@ -4,8 +4,7 @@ namespace shardbus::store::postgresql {
 namespace {
 
 constexpr const char* kHasHistorySql = R"(
-  SELECT has_function_privilege(to_regproc('pg_control_system')::oid, 'EXECUTE')
-  FROM pg_class WHERE relnamespace = to_regnamespace('shardbus') AND relname = 'history'
+  SELECT FROM pg_class WHERE relnamespace = to_regnamespace('shardbus') AND relname = 'history'
     AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(oid, 'SELECT'))";
 
 // A copy on the same server is another system too.
@@ -46,18 +45,23 @@ Rows query_run(Connection& db, const DriverOptions& options) {
 }  // namespace
 
 History::Server identify(Connection& db, const DriverOptions& options) {
-  Rows table = db.query(kHasHistorySql);
-  if (!table.next()) return {};
+  if (!db.query(kHasHistorySql).next()) return {};
   Rows row = query_run(db, options);
   row.next();
-  History::Server server{row.u64(0), row.u64(1)};
-  if (table.i64(0) == 0) return server;
+  return {row.u64(0), row.u64(1)};
+}
+
+std::uint64_t read_system(Connection& db) {
+  if (!db.query("SELECT WHERE has_function_privilege(to_regproc('pg_control_system'), 'EXECUTE')")
+           .next())
+    return 0;
   try {
-    if (Rows system = db.query(kSystemSql); system.next()) server.system = system.u64(0) >> 11U;
+    Rows system = db.query(kSystemSql);
+    return system.next() ? system.u64(0) >> 11U : 0;
   } catch (const ResultError&) {
-    if (!db.connected()) throw;  // Otherwise the service hides it.
+    if (!db.connected()) throw;
+    return 0;  // The service hides it in another way.
   }
-  return server;
 }
 
 std::int64_t read_commits(Connection& db, const DriverOptions& options, History::Server& server) {

@@ -6,8 +6,10 @@
 
 namespace shardbus::store::postgresql {
 
-// Gives its run, timeline and system; all are 0 before schema version 3.
+// Gives its run and timeline; both are 0 before schema version 3.
 History::Server identify(Connection& db, const DriverOptions& options);
+// See ServerMark::system.
+std::uint64_t read_system(Connection& db);
 // Adds the last commit of each writer of the cluster, and gives the time of the latest; 0: none.
 std::int64_t read_commits(Connection& db, const DriverOptions& options, History::Server& server);
 bool is_standby(Connection& db);

@@ -14,7 +14,8 @@ constexpr milliseconds kBulkGrace = std::chrono::minutes(1);
 constexpr const char* kBulkSettingsSql = R"(
   SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
   SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off;
-  SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL jit = off; SET LOCAL row_security = off;)";
+  SET LOCAL max_parallel_workers_per_gather = 0; SET LOCAL jit = off;
+  SET LOCAL row_security = off;)";
 
 // Every commit writes to `writers` first. Rolling back to the savepoint frees it, and keeps the
 // snapshot.
