@@ -77,9 +77,10 @@ def cities_of(show):
     return show.ask("cities", timeout=PATIENCE, retry=shardbus.RetryPolicy())
 
 
-def test_only_the_refused_calls_fail(node):
-    bad = {7, 8, 9, 10, 150, 299}
-    shows = [node.client.entity("show", str(number)) for number in range(300)]
+@pytest.mark.parametrize("count", [300, pytest.param(3000, marks=pytest.mark.full)])
+def test_only_the_refused_calls_fail(node, count):
+    bad = {7, 8, 9, 10, *range(149, count, 150)}
+    shows = [node.client.entity("show", str(number)) for number in range(count)]
     for visits in (1, 2):
         asks = [show.ask_future("visit", HUGE if number in bad else "Oslo", PATIENCE)
                 for number, show in enumerate(shows)]
@@ -113,6 +114,13 @@ def test_a_refused_stored_message_becomes_one_dead_letter(node, sender):
     wait_until(lambda: cities_of(show) == [*"abcdefgh"], "the others are applied in order")
     wait_until(lambda: "by_city" in node.ctl("dead-letters").stdout, "the dead letter is stored")
     assert node.counter("dead_letters") == 1
+
+
+def test_a_refused_plain_tell_becomes_a_dead_letter(node):
+    show = node.client.entity("show", "first")
+    show.tell("visit", HUGE)
+    wait_until(lambda: "visit" in node.ctl("dead-letters").stdout, "the dead letter is stored")
+    assert cities_of(show) == ["Bonn"]
 
 
 def test_a_refused_hook_leaves_the_stored_state(node):

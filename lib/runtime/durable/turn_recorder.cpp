@@ -320,7 +320,8 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
   for (Letter& letter : turn.letters) {
     if (turn.kind != Turn::Kind::invoke) break;
     CallPtr call = std::move(letter.call);
-    call->writes = turn.access != MethodAccess::read_only;
+    call->writes = (record.write != Record::kNoWrite || !call->operation.empty()) &&
+                   turn.access != MethodAccess::read_only && !has_refusal(*call);
     if (!call->reply) call->reserved.reset();  // its port was kept
     // A worker leaves late calls out of a batch.
     const bool late = !call->from_outbox && letter.expired(context_.recent());
