@@ -7,8 +7,8 @@ namespace shardbus::sim {
 RunningHandler::RunningHandler(Branch& branch, std::string_view node, std::string_view id)
     : count_(branch.running[branch.type_of(Books::account_of(id)).name + std::string(node)]) {
   const auto limit = branch.type_of(Books::account_of(id)).options.lifecycle.max_concurrency;
-  // After a fault or a refused row, the handlers of discarded activations may still be running.
-  if (++count_ < limit || limit == 0 || !branch.lossless || branch.refusals) return;
+  // After a fault, the handlers of discarded activations may still be running.
+  if (++count_ < limit || limit == 0 || !branch.lossless) return;
   branch.ledger.count("handlers_at_limit");
   if (count_ > limit) branch.ledger.fail(std::string(id) + " runs beyond max_concurrency");
 }
