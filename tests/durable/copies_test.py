@@ -1,12 +1,15 @@
 """A cluster writes to one copy of its database, and follows it to another server."""
 
+import urllib.error
+
 import pytest
 from bank import Bank
 from daemons import Daemon, ctl
 from failover_test import check_refuses, total
-from http_cluster import HTTP
+from http_cluster import HTTP, fetch
 from load import Load
 from nodes import LONG_LEASE
+from ports import free_port
 from replicated import Replicated, check_alarms
 from several import sql
 from waiting import wait_until
@@ -47,11 +50,16 @@ def test_a_node_on_a_copy_gets_no_shards_and_disturbs_nobody(start, database, ma
     assert newcomer.stop() == 0
     assert {member.add(name) for name in NAMES} == {1}
     database.ports = [make_copy(database).port]
+    http = f"127.0.0.1:{free_port()}"
+    newcomer.flags = (*newcomer.flags, "--http-listen", http)
     newcomer.start(wait=False).daemon.wait_for_log("is a copy of the database")
     database.drop_connections()
     assert {newcomer.add(name) for name in NAMES} == {2}
     assert set(member.owners()) == {member.name} and not member.logged("store.refused")
     assert "is a copy" in newcomer.admin("status")["held_back"]
+    with pytest.raises(urllib.error.HTTPError, match="503") as unready:
+        fetch(f"http://{http}/readyz")
+    unready.value.close()
     database.ports = right
     assert member.stop() == 0
     member.start()
@@ -87,6 +95,11 @@ def test_a_logical_replica_is_the_last_choice_even_if_it_is_listed_first(start, 
 def test_a_rolling_restart_changes_to_a_new_url_once_the_old_server_is_gone(start, database):
     cluster = start(2, "--leave-timeout", "3s", "--lease-time", "2s")
     assert {cluster[1].add(name) for name in NAMES} == {1}
+    # Otherwise the dump would lack later renewals, and be refused for that.
+    database.server.stop()
+    database.server.settings["default_transaction_read_only"] = "on"
+    database.server.start()
+    del database.server.settings["default_transaction_read_only"]
     database.ports = [database.dump().port]
     database.server.stop()
     for node in cluster:

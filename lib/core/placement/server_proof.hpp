@@ -4,13 +4,13 @@
 #include <algorithm>
 
 #include "base/model/server_mark.hpp"
-#include "base/time.hpp"
 
 namespace shardbus::placement {
 
 // A node passes, for good, once it names the same run of the same server as a member that has
 // passed. If none has, the oldest candidate sets the standard. A node that has failed never sets
-// it, so a copy cannot take over while the members restart.
+// it, so a copy cannot take over while the members restart. It still passes if they name its run
+// later, as they do when they had only not noticed a restart or failover.
 class ServerProof {
  public:
   using Proof = ServerMark::Proof;
@@ -20,30 +20,20 @@ class ServerProof {
     bool older = false;
   };
 
-  // After a restart or failover, a member takes this long to notice that its server is gone.
-  static constexpr Duration kNotice = std::chrono::seconds(3);
-
   // `peers`: oldest first.
-  void step(Time now, const ServerMark& own, const std::vector<Peer>& peers) {
+  void step(const ServerMark& own, const std::vector<Peer>& peers) {
     if (proof_ == Proof::passed) return;
     const std::vector<ServerMark> standard = standard_of(peers);
     if (standard.empty() ? proof_ == Proof::pending
                          : std::ranges::count(standard, own.run, &ServerMark::run) > 0)
       return pass();
-    const auto live = std::ranges::find(standard, true, &ServerMark::reached);
-    stranded_ = live == standard.end();
-    if (live == standard.end() || !own.reached) {
-      both_live_since_ = kNever;
-      return;
-    }
-    both_live_since_ = std::min(both_live_since_, now);
-    const bool other_system = own.system != 0 && live->system != 0 && own.system != live->system;
-    if (other_system || now - both_live_since_ >= kNotice) proof_ = Proof::failed;
+    others_cut_off_ = std::ranges::none_of(standard, &ServerMark::reached);
+    if (own.reached && !others_cut_off_) proof_ = Proof::failed;
   }
   void pass() { proof_ = Proof::passed; }
   [[nodiscard]] Proof proof() const { return proof_; }
   // Whether it waits for members that have lost their server, which can take any time.
-  [[nodiscard]] bool is_stalled() const { return proof_ == Proof::pending && stranded_; }
+  [[nodiscard]] bool is_stalled() const { return proof_ == Proof::pending && others_cut_off_; }
 
  private:
   static std::vector<ServerMark> standard_of(const std::vector<Peer>& peers) {
@@ -59,8 +49,7 @@ class ServerProof {
   }
 
   Proof proof_ = Proof::pending;
-  Time both_live_since_ = kNever;
-  bool stranded_ = false;
+  bool others_cut_off_ = false;
 };
 
 }  // namespace shardbus::placement

@@ -23,7 +23,7 @@ void ServerCheck::review() {
                                  liveness_.detector().reach(key) == failure::Reach::reachable;
   }
   const bool had_failed = proof_.proof() == ServerMark::Proof::failed;
-  all_take_part || had_failed ? proof_.step(context_.now, own_.front(), peers) : proof_.pass();
+  all_take_part || had_failed ? proof_.step(own_.front(), peers) : proof_.pass();
   if (!had_failed && !refusal().empty()) outbox_.event(Severity::error, "store.refused", refusal());
 }
 
