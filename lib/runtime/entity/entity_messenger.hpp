@@ -57,8 +57,8 @@ class EntityMessenger final : public Messenger,
   [[nodiscard]] Status check_room() const;
   Status answer_checked(const ReplyAddress& to, const ReplyView& reply);
   Status send_reply(const ReplyAddress& to, const ReplyView& reply);
-  // Calls `send` exactly once: with false if the commit failed, or the messenger or node has ended.
   [[nodiscard]] OutputSource source() const;
+  // Calls `send` exactly once: with false if the commit failed, or the messenger or node has ended.
   void after_commit(std::size_t bytes, Send send);
 
   std::shared_ptr<NodeMessenger> node_;

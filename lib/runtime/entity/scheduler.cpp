@@ -455,6 +455,7 @@ bool Scheduler::invoke(Work& work, Letter& letter) {
     bytes += next.bytes + kLetterOverhead;
     if (next.message().method != letter.message().method) break;
     if (runs_alone(shard, letter.traits) || runs_alone(shard, next.traits)) break;
+    // The first check concerns the messages so far, and the second one `next`.
     if (is_isolated() || !is_prepared(work, &next) || is_isolated()) break;
     if (is_repeat(work, next) || replies_.holds(next)) break;
     if (!shard.backend->may_batch(shard, bytes)) break;
