@@ -9,6 +9,7 @@ struct Standing {
   bool alone = false;        // it is the only member
   bool handed_over = false;  // it owns no shard, or nobody is left to take one
   bool left = false;         // it is no member, so it learns of no more tables or deaths
+  bool expelled = false;     // it has left because others removed it as failed
   [[nodiscard]] bool gets_owners() const { return others_stay && !left; }
   friend bool operator==(const Standing&, const Standing&) = default;
 };

@@ -28,11 +28,14 @@ void Departure::request(StopStage stage) {
 }
 
 Standing Departure::standing() const {
-  const Member* const self = find_member(roster_.set(), context_.self);
+  const MemberSet& set = roster_.set();
+  const Member* const self = find_member(set, context_.self);
   return {.leaving = true,
           .others_stay = !liveness_.staying().empty(),
-          .alone = self != nullptr && roster_.set().members.size() == 1,
-          .handed_over = self != nullptr && self->state == MemberState::exiting};
+          .alone = self != nullptr && set.members.size() == 1,
+          .handed_over = self != nullptr && self->state == MemberState::exiting,
+          .expelled = outbox_.stopped() && self == nullptr && !set.members.empty() &&
+                      std::ranges::count(set.left, context_.self) == 0};
 }
 
 std::vector<RegionAnswer> Departure::take_progress() {

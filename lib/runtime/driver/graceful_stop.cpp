@@ -155,7 +155,9 @@ std::string_view GracefulStop::close(DataPlane& plane) {
   if (const std::string_view work = finish_work(plane); !work.empty()) return work;
   // If all other members have gone, nobody is left to announce the removal.
   const bool left = parts.standing.left || parts.links.members().empty();
-  if (!parts.peer_closer.drain(left)) return "other nodes to stop calling through it";
+  // The peers on its own side of a split still take it for an owner, and so would send no FIN.
+  if (!parts.standing.expelled && !parts.peer_closer.drain(left))
+    return "other nodes to stop calling through it";
   progress_.stage = StopStage::none;
   if (!left) return "its removal from the member set";
   parts.sessions.end_calls();
