@@ -1,5 +1,7 @@
 #include "runtime/entity/call_cycles.hpp"
 
+#include <bit>
+
 namespace shardbus::runtime {
 
 namespace {
@@ -33,6 +35,13 @@ std::uint64_t number_of(const Letter& ask) {
   return port.node.value ^ port.slot;
 }
 
+// Probes become rarer as a wait grows, so that a slow handler does not cause a flood.
+bool is_probe_due(Time since, Time probed, Time now) {
+  const Duration pause = std::max((now - since) / 8, Duration(1));
+  const Duration step(std::bit_floor(static_cast<std::uint64_t>(pause.count())));
+  return probed <= since || now.time_since_epoch() / step != probed.time_since_epoch() / step;
+}
+
 }  // namespace
 
 bool CallCycles::admit(EntityShard& shard, const wire::Message& message, LetterTraits& traits) {
@@ -60,13 +69,12 @@ void CallCycles::examine(Work& work) {
   constexpr std::size_t kOriginsMax = 8;
   const Time now = context_.now;
   const bool draining = work.shard->draining();
-  // Rounds become rarer as the wait grows, so a slow handler does not cause a flood.
   const Time since =
       draining || work.turns.empty() ? work.shard->draining_since : work.turns.front()->since;
   if (!draining && (work.turns.empty() || now - since < kSuspicious)) return;
   if (draining) table_.sweep_by(now + kWhileDraining);
-  if (now - work.hints.probed < (now - since) / 8) return;
-  work.hints.probed = now;
+  if (!draining && !is_probe_due(since, work.hints.probed, now)) return;
+  const Time probed = std::exchange(work.hints.probed, now);
   const auto begin = [&](const Letter& letter, std::uint64_t turn, std::uint64_t round) {
     const wire::ChainLink self = link_of(work, turn);
     send(chain_of(letter.message()), kProbeMethod,
@@ -75,6 +83,8 @@ void CallCycles::examine(Work& work) {
   const std::uint64_t round = context_.random_number() / 2;
   for (const Letter& letter : work.mailbox) {
     if (!letter.traits.chained || letter.expired(now)) continue;
+    // A drain may need many asks in a row, and none of them should inherit the others' pause.
+    if (draining && !is_probe_due(std::max(since, letter.queued), probed, now)) continue;
     if (draining) begin(letter, 0, context_.random_number());
     auto next = work.turns.begin();
     for (std::size_t i = 0; i < std::min(work.turns.size(), kOriginsMax); ++i) {
