@@ -137,11 +137,11 @@ void LocalBackend::cancel(Cell& cell) {
   entities_.turns.complete(*turn, TurnOutcome::skipped);
 }
 
-void LocalBackend::abandon(Turn& turn, const std::shared_ptr<Cell>& cell) {
+void LocalBackend::abandon(Turn& turn, const std::shared_ptr<Cell>& cell, const Permit& permit) {
   LocalTurn& local = as_local(turn);
   local.claim(local.ticket());
   local.withdraw_blocking();
-  local.adopt(cell);
+  local.adopt(cell, permit);
 }
 
 void LocalBackend::expedite(Cell& cell) {

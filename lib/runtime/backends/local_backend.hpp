@@ -35,7 +35,7 @@ class LocalBackend final : public Backend {
   void cancel(Cell& cell) override;
   // Objects refer to the gate that they were made with.
   bool keeps_objects(const EntityShard& shard) override { return !shard.gate->is_closed(); }
-  void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) override;
+  void abandon(Turn& turn, const std::shared_ptr<Cell>& cell, const Permit& permit) override;
   void expedite(Cell& cell) override;
   bool salvage(EntityShard& shard, Cell& cell, std::shared_ptr<const std::string>& state) override;
 

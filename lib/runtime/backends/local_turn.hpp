@@ -55,7 +55,10 @@ class LocalTurn final : public Turn,
   void start_blocking(Wait wait);
   // No further blocking work starts. False: some is running.
   bool withdraw_blocking() { return (blocking_.fetch_or(kWithdrawn) & ~kWithdrawn) == 0; }
-  void adopt(std::shared_ptr<Cell> orphan) { orphan_ = std::move(orphan); }
+  void adopt(std::shared_ptr<Cell> orphan, Permit permit) {
+    orphan_ = std::move(orphan);
+    permit_ = std::move(permit);
+  }
 
   void wake(std::coroutine_handle<> task) override;
   void wake_after(std::chrono::nanoseconds delay, std::coroutine_handle<> task) override;
@@ -89,6 +92,7 @@ class LocalTurn final : public Turn,
   HandlerEnvironment environment_;
   Context* factory_context_ = &environment_.context;
   std::shared_ptr<Cell> orphan_;
+  Permit permit_;
   const DeliveryPort* port_ = nullptr;  // of its only message
   Report report_;
   bool constructed_ = false;

@@ -38,8 +38,8 @@ class RemoteBackend final : public Backend {
   bool may_follow(Work& work, Letter& letter) override;
   void recall(const Turn& turn) override { by_turn_.abort(turn, true); }
   void cancel(Cell& cell) override;
-  void abandon(Turn& turn, const std::shared_ptr<Cell>& /*cell*/) override {
-    by_turn_.abandon(turn);
+  void abandon(Turn& turn, const std::shared_ptr<Cell>& /*cell*/, const Permit& permit) override {
+    by_turn_.abandon(turn, permit);
   }
   void abort(const std::shared_ptr<Turn>& turn) override { by_turn_.abort(*turn, false); }
   bool may_be_queued(const Turn& turn) override { return by_turn_.follows_invoke(turn); }

@@ -189,7 +189,7 @@ bool TurnProtocol::follows_invoke(const Turn& turn) {
   return first != first_invokes_.end() && first->second < turn.number;
 }
 
-void TurnProtocol::abandon(const Turn& turn) {
+void TurnProtocol::abandon(const Turn& turn, const Permit& permit) {
   Sent& sent = sent_.at(turn.number);
   workers_.find(sent.session)->on_ended(turn);
   if (turn.kind == Turn::Kind::activate && parts_.withdraw(sent.session, turn.number)) {
@@ -197,6 +197,7 @@ void TurnProtocol::abandon(const Turn& turn) {
     return;
   }
   sent.turn.reset();
+  sent.permit = permit;
   ++fenced_[sent.activation];
 }
 
@@ -239,6 +240,7 @@ void TurnProtocol::on_completed(Worker& worker, const wire::Completed& completed
       continue;
     }
     Sent sent = std::move(sent_.extract(found).mapped());
+    if (sent.permit != nullptr) entities_.dispatcher.review();
     sent.turn == nullptr ? unfence(sent.activation) : complete(worker, sent, report);
   }
 }

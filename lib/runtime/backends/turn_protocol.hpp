@@ -29,7 +29,7 @@ class TurnProtocol {
   void forget(const Cell& cell);
   void abort(const Turn& turn, bool recall);
   [[nodiscard]] bool follows_invoke(const Turn& turn);
-  void abandon(const Turn& turn);
+  void abandon(const Turn& turn, const Permit& permit);
   [[nodiscard]] std::size_t in_flight() const { return sent_.size(); }
   [[nodiscard]] AnswerFences& answer_fences() { return answer_fences_; }
 
@@ -53,6 +53,7 @@ class TurnProtocol {
     std::uint64_t session = 0;
     std::uint64_t activation = 0;
     std::string parts{};  // of its report
+    Permit permit{};
   };
 
   void invoke(const Worker& worker, const wire::TurnHead& head, Turn& turn);

@@ -8,7 +8,7 @@ constexpr int kOverdueHorizons = 8;
 
 bool is_below_limit(const EntityKind& kind) {
   const std::uint32_t limit = kind.options().max_concurrency;
-  return limit == 0 || kind.nested.running() < limit;
+  return limit == 0 || kind.nested.running() + kind.nested.abandoned() < limit;
 }
 
 bool has_nested_call(Work& work) {

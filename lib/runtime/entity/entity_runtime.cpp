@@ -57,7 +57,7 @@ void EntityRuntime::shut_down() {
     const std::shared_ptr<Cell> cell = work.shard->cells.take(*work.cell);
     for (const std::shared_ptr<Turn>& turn : std::exchange(work.turns, {})) {
       turn->closed = true;
-      if (work.shard->local()) work.shard->backend->abandon(*turn, cell);
+      if (work.shard->local()) work.shard->backend->abandon(*turn, cell, {});
     }
   }
   for (EntityKind& kind : table.kinds()) {

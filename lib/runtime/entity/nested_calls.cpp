@@ -18,6 +18,10 @@ void NestedCalls::on_asked(std::string_view headers, std::uint64_t slot, AskTabl
   }
 }
 
+std::shared_ptr<const void> NestedCalls::outlive(std::uint64_t turn) {
+  return running_.contains(turn) ? std::make_shared<std::shared_ptr<int>>(abandoned_) : nullptr;
+}
+
 // A call that came back by way of another node has no slot here, but its chain names the turn.
 bool NestedCalls::is_in_a_chain(std::uint64_t turn) const {
   std::size_t left = 4 * running_.size();

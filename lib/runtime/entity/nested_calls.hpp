@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -21,8 +22,14 @@ class NestedCalls {
   void on_asked(std::string_view headers, std::uint64_t slot, AskTable& asks);
   // False: the turn was not counted.
   bool on_ended(std::uint64_t turn) { return !running_.empty() && running_.erase(turn) > 0; }
+  // For a turn that is about to be abandoned. It goes on counting until the result is destroyed,
+  // on any thread. Null: the turn was not counted.
+  std::shared_ptr<const void> outlive(std::uint64_t turn);
 
   [[nodiscard]] std::size_t running() const { return running_.size(); }
+  [[nodiscard]] std::size_t abandoned() const {
+    return static_cast<std::size_t>(abandoned_.use_count()) - 1;
+  }
   // If so, none of them can end unless one more runs.
   [[nodiscard]] bool all_wait_for_their_type();
   // The entities with a call that a handler of the type waits for.
@@ -35,6 +42,7 @@ class NestedCalls {
   AskTable* asks_ = nullptr;
   std::map<std::uint64_t, std::vector<std::uint64_t>> running_;  // by turn: slots of such asks
   core::Line<Work> awaited_;
+  std::shared_ptr<int> abandoned_ = std::make_shared<int>();  // each such turn holds a copy
 };
 
 }  // namespace shardbus::runtime

@@ -307,14 +307,14 @@ void ShardMoves::force(Work& work, StopReason reason) {
                              (kept ? " state=kept" : " state=lost") +
                              " reason=its handler did not end in time");
   if (!moves)
-    return discard(shard, *cell, "the deactivation hook did not end within handoff_timeout",
-                   reason);
+    return discard(shard, *cell, "the deactivation hook did not end within handoff_timeout", reason,
+                   HostFate::stuck);
   if (!kept) {
     parts_.activations.timers().cancel_all(shard.key(), cell->id());
     parts_.faults.note_loss(shard, entity_name(shard, *cell) + " lost its state: method " +
                                        std::string(method) + " did not end in time");
   }
-  discard(shard, *cell, kMovedWhileRunning);
+  discard(shard, *cell, kMovedWhileRunning, std::nullopt, HostFate::stuck);
 }
 
 void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {

@@ -158,7 +158,11 @@ enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store, 
 
 // Outbox messages whose host died while they ran are suspected of having killed it.
 // `rolled_back`: the host is alive, and the database has refused the entity's changes.
-enum class HostFate : std::uint8_t { alive, died, rolled_back };
+// `stuck`: the host is alive, and the entity's handlers may never end.
+enum class HostFate : std::uint8_t { alive, died, rolled_back, stuck };
+
+// Keeps an abandoned handler's place under its type's max_concurrency. It may be null.
+using Permit = std::shared_ptr<const void>;
 
 // The start of the reason for abandoning the turns of a worker whose session has ended.
 inline constexpr std::string_view kWorkerGone = "the worker that had the message is gone";
@@ -188,8 +192,9 @@ class Backend {
   virtual void cancel(Cell& cell) = 0;
   // Nobody waits for the invocation: it does not start, or its handler is signalled.
   virtual void abort(const std::shared_ptr<Turn>& turn) = 0;
-  // The runtime no longer waits for the turn. Its code may still be using `cell`.
-  virtual void abandon(Turn& turn, const std::shared_ptr<Cell>& cell) = 0;
+  // The runtime no longer waits for the turn. Its code may still be using `cell`, and the backend
+  // keeps `permit` for that long.
+  virtual void abandon(Turn& turn, const std::shared_ptr<Cell>& cell, const Permit& permit) = 0;
 
   // Whether a message may be sent behind the entity's turns in progress.
   virtual bool may_follow(Work& /*work*/, Letter& /*letter*/) { return false; }

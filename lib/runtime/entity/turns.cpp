@@ -319,10 +319,13 @@ void Turns::refuse_copies(Work& work, const Letter& suspect) {
 void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why,
                     HostFate host) {
   work.wakes.clear();
+  Permit permit;  // the turns of a run share one
   while (!work.turns.empty()) {
     const std::shared_ptr<Turn> turn = work.turns.front();
+    if (host != HostFate::stuck && (permit == nullptr || !turn->followed))
+      permit = work.shard->kind.nested.outlive(turn->number);
     close(work, *turn);
-    work.shard->backend->abandon(*turn, cell);
+    work.shard->backend->abandon(*turn, cell, permit);
     const bool died = host == HostFate::died;
     const Letter* const cause = turn->kind == Turn::Kind::activate ? work.mailbox.front() : nullptr;
     if (died && cause != nullptr && cause->traits.outbox) refuse_copies(work, *cause);
