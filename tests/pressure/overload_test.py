@@ -88,3 +88,16 @@ def test_a_burst_that_fits_its_deadlines_is_answered_in_full(entities):
         asks = [node.client.entity("job", str(number % entities)).ask_future("run", 0, PATIENCE)
                 for number in range(200)]
         assert [ask.result() for ask in asks] == [None] * 200
+
+
+def test_an_ask_that_would_expire_behind_tells_is_refused_and_does_not_run():
+    with hosting([Job], seconds=HANDLER) as (node, workload):
+        job = node.client.entity("job", "busy")
+        for number in range(1000):
+            job.tell("run", number)
+        # Several, because a refusal on a busy machine may reach its caller too late.
+        asks = [job.ask_future("run", -1, timeout=share * DEADLINE) for share in (1, 1.5, 2)]
+        errors = [type(ask.exception()) for ask in asks]
+        workload.hurry()
+        assert shardbus.Overloaded in errors
+        assert job.ask("count", timeout=PATIENCE) == 1000

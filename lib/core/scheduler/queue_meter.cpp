@@ -38,7 +38,7 @@ std::optional<Duration> QueueMeter::refusal(Time now, Ask ask) {
   worst_ = std::max(worst_, wait + ask.service);
   const Duration allowed = std::clamp(ask.timeout - ask.service, ask.timeout / 10, ask.timeout / 2);
   if (worst_ < ask.timeout || wait <= allowed) return std::nullopt;
-  refused_until_ = now + ask.timeout;
+  refused_until_ = std::max(refused_until_, now + ask.timeout);
   return std::clamp(wait - allowed, ask.timeout / 10, ask.timeout);
 }
 

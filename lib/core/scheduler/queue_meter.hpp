@@ -53,4 +53,16 @@ struct HeadOfQueue {
   Duration waited{}, left{}, service{}, most_left_behind{};
 };
 
+// For an ask behind others, which may be tells that are never shed.
+struct WithinQueue {
+  // The pace may still rise, so this waits for the ask's last moments. `notice`: the time that a
+  // later refusal would need to reach the caller.
+  [[nodiscard]] bool is_hopeless(Duration notice) const {
+    return waited > left && left < notice + waited / 32 && (refusing || expected_wait > 2 * left);
+  }
+
+  Duration waited{}, left{}, expected_wait{};
+  bool refusing = false;  // the queue turns others away, so it has no time for doubtful cases
+};
+
 }  // namespace shardbus::core

@@ -48,6 +48,7 @@ struct Work {
     // Sequence numbers of the last messages that a caller and a handler wait for.
     std::uint64_t last_ask = 0, last_chained = 0;
     Time last_deadline{};  // of that ask
+    Time search_due{};     // for asks that will not reach the head of the mailbox in time
     // Turns that wait in a worker behind the one that it runs, and the expected time of all.
     std::uint32_t followers = 0;
     Duration planned{};

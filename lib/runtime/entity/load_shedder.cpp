@@ -6,6 +6,8 @@ namespace shardbus::runtime {
 
 namespace {
 
+constexpr Duration kWayBack = milliseconds(25);  // and the wait among the calls sent ahead
+
 // Reentrant and coalesced calls do not wait for all that is queued before them.
 bool may_shed(const wire::Message& message, const LetterTraits& traits) {
   return message.kind == wire::Kind::ask && !traits.outbox && !traits.coalesce &&
@@ -122,7 +124,6 @@ std::optional<LoadShedder::Refusal> LoadShedder::judge_arrival(EntityShard& shar
 
 std::optional<LoadShedder::Refusal> LoadShedder::judge_head(Work& work, Letter& letter,
                                                             Duration delay) {
-  constexpr Duration kWayBack = milliseconds(25);  // and the wait among the calls sent ahead
   const Time now = context_.recent();
   const Time deadline = letter.kept.deadline();
   if (work.meter == nullptr || deadline - now >= now - letter.queued || letter.expired(now) ||
@@ -138,6 +139,33 @@ std::optional<LoadShedder::Refusal> LoadShedder::judge_head(Work& work, Letter& 
     return std::nullopt;
   const Duration timeout = deadline - letter.queued;
   return shed(*work.shard, letter.method(), queue == nullptr, timeout, timeout / 2);
+}
+
+Letters LoadShedder::take_hopeless(Work& work, Duration delay) {
+  constexpr Duration kPausePerLetter = std::chrono::microseconds(5);  // bounds the cost of searches
+  const Time now = context_.recent();
+  if (work.meter == nullptr || now < work.hints.search_due || work.mailbox.empty() ||
+      work.mailbox.front()->sequence > work.hints.last_ask)
+    return {};
+  const Duration pause = kPausePerLetter * work.mailbox.size();
+  work.hints.search_due = now + pause;
+  const Duration pace = work.meter->pace();
+  const bool refusing = work.meter->is_refusing(now);
+  Duration wait{};
+  return work.mailbox.take_if([&](const Letter& letter) {
+    if (letter.expired(now)) return false;
+    const bool hopeless =
+        may_shed(letter.message(), letter.traits) && letter.kept.deadline() != kNever &&
+        core::WithinQueue{now - letter.queued, letter.kept.deadline() - now, wait, refusing}
+            .is_hopeless(kWayBack + delay + pause);
+    if (!hopeless) wait += pace;
+    return hopeless;
+  });
+}
+
+LoadShedder::Refusal LoadShedder::refusal_of_hopeless(const Work& work, Letter& letter) {
+  const Duration timeout = letter.kept.deadline() - letter.queued;
+  return shed(*work.shard, letter.method(), true, timeout, timeout / 2);
 }
 
 }  // namespace shardbus::runtime

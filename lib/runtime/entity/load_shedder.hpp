@@ -31,6 +31,10 @@ class LoadShedder {
                                        const LetterTraits& traits, Time deadline);
   // For the entity's next message, which will not start within `delay`.
   std::optional<Refusal> judge_head(Work& work, Letter& letter, Duration delay);
+  // Takes the asks that are about to expire, wherever they are in the mailbox. The next call comes
+  // after `delay`.
+  Letters take_hopeless(Work& work, Duration delay);
+  static Refusal refusal_of_hopeless(const Work& work, Letter& letter);
   // `waited`: it did not follow another call in a run or a batch.
   void on_served(Work& work, const Letter& letter, bool waited);
 

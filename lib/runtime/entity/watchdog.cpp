@@ -56,6 +56,11 @@ void Watchdog::sweep() {
 
 // Their callers then know that nothing has happened, which a timeout would not tell them.
 void Watchdog::skip_late_asks(Work& work) {
+  for (Letters hopeless = shedder_.take_hopeless(work, kSweepEvery); !hopeless.empty();) {
+    const auto refusal = LoadShedder::refusal_of_hopeless(work, *hopeless.front());
+    turns_.refuse(hopeless.pop(), refusal.view());
+    table_.schedule(work);
+  }
   while (Letter* const first = work.first_unstarted()) {
     const auto refusal = shedder_.judge_head(work, *first, kSweepEvery);
     if (!refusal) return;
