@@ -2,6 +2,12 @@
 
 namespace shardbus::runtime {
 
+// Each round costs its receiver a commit, so a round of one or two messages drains very slowly.
+ReceiverWindows::ReceiverWindows(Usage limit)
+    : limit_(limit),
+      entity_limit_{std::max(limit.items / 4, std::min<std::size_t>(limit.items / 2, 8)),
+                    limit.bytes / 4} {}
+
 ReceiverWindows::Receiver* ReceiverWindows::admit(const std::shared_ptr<OutboxLane>& lane) {
   const store::OutboxMessage& first = lane->messages.begin()->second;
   const bool own = first.id == lane->sender.id && first.type == lane->sender.shard.type();
@@ -19,13 +25,13 @@ ReceiverWindows::Receiver* ReceiverWindows::admit(const std::shared_ptr<OutboxLa
 
 bool ReceiverWindows::has_next() const {
   return std::ranges::any_of(windows_, [this](const auto& one) {
-    return !one.second.ready.empty() && fits(one.second.in_flight, 1);
+    return !one.second.ready.empty() && fits(one.second.in_flight, limit_);
   });
 }
 
 std::pair<ReceiverWindows::Receiver*, std::shared_ptr<OutboxLane>> ReceiverWindows::next() {
   for (auto& [key, window] : windows_) {
-    if (window.ready.empty() || !fits(window.in_flight, 1)) continue;
+    if (window.ready.empty() || !fits(window.in_flight, limit_)) continue;
     Receiver& receiver = window.ready.pop();
     receiver.sending = true;
     std::shared_ptr<OutboxLane> lane = receiver.waiting.front().lock();
@@ -39,7 +45,7 @@ void ReceiverWindows::settle(Receiver& receiver) {
   Window& window = *receiver.window;
   receiver.sending = false;
   if (!receiver.waiting.empty()) {
-    if (fits(receiver.in_flight, kEntityShare)) window.ready.join(receiver.place, receiver);
+    if (fits(receiver.in_flight, entity_limit_)) window.ready.join(receiver.place, receiver);
   } else if (receiver.in_flight.items == 0) {
     window.receivers.erase(window.receivers.find(*receiver.id));
     if (window.receivers.empty()) windows_.erase(windows_.find(*window.key));
@@ -47,7 +53,7 @@ void ReceiverWindows::settle(Receiver& receiver) {
 }
 
 bool ReceiverWindows::has_room(const Receiver& receiver) const {
-  return fits(receiver.in_flight, kEntityShare) && fits(receiver.window->in_flight, 1);
+  return fits(receiver.in_flight, entity_limit_) && fits(receiver.window->in_flight, limit_);
 }
 
 void ReceiverWindows::on_sent(Receiver& receiver, std::size_t bytes) {

@@ -10,8 +10,8 @@
 namespace shardbus::runtime {
 
 // Each type has one window for messages from other entities, and one for reminders and whatever
-// else an entity sends to itself. One entity takes at most a quarter of a window, and entities take
-// turns.
+// else an entity sends to itself. One entity takes at most a quarter of a window, or half of a very
+// small one, and entities take turns.
 class ReceiverWindows {
   struct Window;
 
@@ -26,7 +26,7 @@ class ReceiverWindows {
     bool sending = false;
   };
 
-  explicit ReceiverWindows(Usage limit) : limit_(limit) {}
+  explicit ReceiverWindows(Usage limit);
 
   // The lane must have a message. Null: it has to wait, and `next` will return it.
   Receiver* admit(const std::shared_ptr<OutboxLane>& lane);
@@ -50,12 +50,11 @@ class ReceiverWindows {
     core::Line<Receiver> ready;  // those that only lack room in the window
   };
 
-  [[nodiscard]] bool fits(Usage used, std::size_t parts) const {
-    return used.items <= limit_.items / parts && used.bytes <= limit_.bytes / parts;
+  static bool fits(Usage used, Usage limit) {
+    return used.items <= limit.items && used.bytes <= limit.bytes;
   }
 
-  static constexpr std::size_t kEntityShare = 4;
-  Usage limit_;
+  Usage limit_, entity_limit_;
   std::map<Key, Window> windows_;
 };
 
