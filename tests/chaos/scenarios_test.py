@@ -376,8 +376,8 @@ def test_h091_a_machine_that_stood_still_goes_on_with_nothing(tmp_path):
 
 # --- a client that stands still ----------------------------------------------------------------
 
-def leave_under_load(cluster, bus, names):
-    """Lets a node leave; gives the seconds that it took, and the longest ask meanwhile."""
+def leave_under_load(cluster, bus, names, after_handoff):
+    """Lets a node leave; gives the seconds that its shards took to move, and the longest ask."""
     over = threading.Event()
 
     def ask():
@@ -393,8 +393,13 @@ def leave_under_load(cluster, bus, names):
     with ThreadPoolExecutor(1) as pool:
         asking, begin = pool.submit(ask), time.monotonic()
         try:
-            assert cluster[3].stop() == 0
+            cluster[3].daemon.terminate()
+            wait_until(lambda: not {cluster[3].name, None} & set(cluster[1].owners()),
+                       "the shards have moved")
             took = time.monotonic() - begin
+            after_handoff()
+            assert cluster[3].wait_ended() == 0
+            cluster[3].kill()
         finally:
             over.set()
     cluster[3].start()
@@ -403,10 +408,10 @@ def leave_under_load(cluster, bus, names):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("pauses", [1, 2])
-def test_a_client_that_stands_still_does_not_delay_a_move(tmp_path, pauses):
-    # Whoever waited for the client would do so until one of these timers, which outlast the test.
-    flags = ("--ping-interval", "60s", "--handoff-timeout", "600s", "--leave-timeout", "1h")
+@pytest.mark.parametrize("pauses, ping", [(1, "60s"), (2, "60s"), (1, "2s")])
+def test_a_client_that_stands_still_does_not_delay_a_move(tmp_path, pauses, ping):
+    # The shards move at once. The exit waits until the client answers, or is taken for dead.
+    flags = ("--ping-interval", ping, "--handoff-timeout", "600s", "--leave-timeout", "1h")
     with cluster_of(3, tmp_path, *flags, *PATIENT) as cluster:
         names = [f"c{number}" for number in range(100)]
         client = Client("frozen", [member.address for member in cluster.members], tmp_path,
@@ -418,7 +423,9 @@ def test_a_client_that_stands_still_does_not_delay_a_move(tmp_path, pauses):
             client.wait("go", PATIENCE)
             wait_until(lambda: client.stat[1] > ended + 50, "the client sends")
             client.process.send_signal(signal.SIGSTOP)
-            took, longest = leave_under_load(cluster, cluster[1].client, names)
+            took, longest = leave_under_load(
+                cluster, cluster[1].client, names,
+                lambda: ping == "60s" and client.process.send_signal(signal.SIGCONT))
             client.process.send_signal(signal.SIGCONT)
             measured("leave", took)
             measured("longest ask", longest)

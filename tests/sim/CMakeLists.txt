@@ -112,6 +112,20 @@ shardbus_seeds(leaver_without_lease --refusals --seed 82 --seeds 1)
 # In this one a call that fails by itself always comes just before one whose row is refused.
 shardbus_seeds(refusal_behind_failure --refusals --seed 783067266 --seeds 1)
 
+# In these a node is removed as failed during its stop. Its peer has missed that, or shares its fate.
+shardbus_seeds(expelled_leaver --seed 876855644 --seeds 1)
+shardbus_seeds(expelled_leavers --rollbacks --seed 896914148 --seeds 1)
+
+# In these a move waits for a long series of asks into the moving shard.
+shardbus_seeds(move_awaits_many_asks --seed 484019347 --seeds 1)
+shardbus_seeds(worker_awaits_many_asks --downing lease-majority --seed 727078942 --seeds 1)
+
+# In this one a worker still runs the handler of a discarded activation, under max_concurrency.
+shardbus_seeds(discarded_handler_counts --refusals --seed 5550040 --seeds 1)
+
+# In this one a backlog of stored tells drains through very small buffers.
+shardbus_seeds(narrow_outbox_window --enqueue --seed 470404000 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE
