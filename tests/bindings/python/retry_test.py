@@ -1,10 +1,12 @@
 """When a RetryPolicy repeats an ask, and what it reports when it gives up."""
 
 import asyncio
+import os
 
 import pytest
 import shardbus
 from shardbus import HandlerFailed, Overloaded, RetryPolicy, UnknownOutcome
+from shardbus.client.id_slots import IdSlot, discard_slots, is_slot_id
 from turn_broker import TurnBroker
 
 QUICK = RetryPolicy(backoff=0.001)
@@ -37,12 +39,69 @@ def test_each_call_has_one_id_for_all_attempts(node):
 def test_an_ask_without_an_end_does_not_limit_the_life_of_its_id(node, timeout):
     assert ask(node, timeout=timeout) == 5
     assert [list(headers) for _, _, headers in node.messages] == [["op"]]
+    assert not is_slot_id(operations(node)[0])
 
 
 def test_an_id_is_kept_beyond_the_timeout_of_one_attempt(node):
     assert ask(node, UnknownOutcome, timeout=600, retry=RetryPolicy(attempt_timeout=30)) == 5
     first, second = (headers["$keep"] for _, _, headers in node.messages)
     assert 30_000 < first == second <= 600_000
+
+
+def test_every_attempt_after_an_uncertain_one_is_marked(node):
+    ask(node, Overloaded, UnknownOutcome, Overloaded)
+    assert [headers.get("$repeat") for _, _, headers in node.messages] == [None, None, True, True]
+
+
+def test_no_slot_is_used_if_a_node_would_ignore_keep(node):
+    ask(node, timeout=50 * 86_400)
+    assert not is_slot_id(operations(node)[0])
+
+
+def test_a_refused_attempt_does_not_end_a_slot(node):
+    discard_slots()
+    assert ask(node, Overloaded) == ask(node)
+    first, _, following = operations(node)
+    assert following == first[:16] + b"\0\1"
+
+
+def test_a_slot_id_of_the_user_is_a_repeat_and_ends_its_slot(node):
+    running = IdSlot()
+    ask(node, operation=running.id)
+    running.release()
+    assert node.messages[0][2] == {"op": running.id, "$repeat": True}
+    assert IdSlot().id[:16] != running.id[:16]
+
+
+def test_a_slot_ends_before_its_number_wraps():
+    discard_slots()
+    ids = []
+    for _ in range(65_537):
+        slot = IdSlot()
+        ids.append(slot.id)
+        slot.release()
+    assert ids[-2] == ids[0][:16] + b"\xff\xff" and len(set(ids)) == len(ids)
+
+
+def test_the_pool_is_a_bounded_stack_that_takes_a_slot_back_once():
+    slots = [IdSlot() for _ in range(65_537)]
+    for slot in slots:
+        slot.release()
+        slot.release()
+    assert all(IdSlot().id[:16] == slot.id[:16] for slot in reversed(slots[1:]))
+    assert IdSlot().id[:16] != slots[0].id[:16]
+
+
+def test_a_forked_child_has_no_slot_of_its_parent():
+    idle, running = IdSlot(), IdSlot()
+    idle.release()
+    if not (child := os.fork()):
+        try:
+            running.release()
+            os._exit(IdSlot().id[:16] in (idle.id[:16], running.id[:16]))
+        finally:
+            os._exit(2)
+    assert os.waitpid(child, 0)[1] == 0
 
 
 def test_a_permanent_error_is_not_retried(node):

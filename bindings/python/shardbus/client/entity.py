@@ -20,6 +20,7 @@ from ..session.link import Link
 from ..session.send_queue import WaitingTell
 from ..tracing import OPENTELEMETRY, current_traces, outgoing_headers
 from ..values import convert, packing
+from .id_slots import discard_slots, is_slot_id
 from .retry import RetryPolicy
 from .typed_calls import Calls, reply_reader, type_name_of
 from .watch import AsyncWatch, Watch
@@ -72,6 +73,10 @@ def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
     if operation is not None:
         checks.operation(operation)
         headers = {"op": operation} if headers is None else {"op": operation, **headers}
+        if is_slot_id(operation):
+            # It comes from an earlier call, which the slot's next use would let the store forget.
+            discard_slots()
+            headers["$repeat"] = True
     payload = pack(value)
     if len(payload) > wire.PAYLOAD_BYTES:
         raise TooLarge(f"payload of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}")

@@ -22,6 +22,7 @@ from ..error_table import (
 from ..errors import ShardbusError
 from ..replies import advised_pause
 from ..session.link import Link
+from .id_slots import MAX_KEEP_MS, IdSlot
 
 _LONGEST_RETENTION = checks.YEAR_DAYS * 86_400  # of an operation id on any node, in seconds
 
@@ -69,35 +70,44 @@ def with_older_form(link: Link, policy: RetryPolicy | None, call: Call, payload:
 def first_attempt(link: Link, policy: RetryPolicy, call: Call) -> Call:
     """Most asks succeed at once, so a RetriedAsk is made only after an error."""
     headers, deadline, began = {**call.headers} if call.headers else {}, call.deadline, clock.now()
+    slot = None
     if not headers.get("op"):
-        headers["op"] = next(link.operations).to_bytes(16, "big")
         # Nobody can repeat this id after the deadline, so the node may forget it then.
         if deadline is not None and deadline - began <= _LONGEST_RETENTION:
             headers["$keep"] = max(1, math.ceil((deadline - began) * 1000))
+            # `$keep` and `$repeat` always fit: other headers take less than half of the room.
+            # The id of a stored tell outlives the call.
+            if call.type != wire.ENQUEUE_TYPE and headers["$keep"] <= MAX_KEEP_MS:
+                slot = IdSlot()
+        headers["op"] = slot.id if slot else next(link.operations).to_bytes(16, "big")
     if policy.attempt_timeout:
         deadline = min(deadline or math.inf, began + policy.attempt_timeout)
-    done = types.MethodType(_first_answer, (link, policy, call, headers, began))
+    done = types.MethodType(_first_answer, (link, policy, call, headers, began, slot))
     return call.as_attempt(deadline, done, headers, False)
 
 
 def _first_answer(ask: Any, payload: bytes | None, error: ShardbusError | None) -> None:
-    link, policy, call, headers, began = ask
+    link, policy, call, headers, began, slot = ask
     if error is None:
+        if slot:
+            slot.release()
         call.done(payload, None)
     else:
-        RetriedAsk(link, policy, call._replace(headers=headers), began)._answered(None, error)
+        RetriedAsk(link, policy, call._replace(headers=headers), began, slot)._answered(None, error)
 
 
 class RetriedAsk:
     """The attempts after the first. They happen on the link's thread."""
 
-    def __init__(self, link: Link, policy: RetryPolicy, call: Call, began: float) -> None:
+    def __init__(self, link: Link, policy: RetryPolicy, call: Call, began: float,
+                 slot: IdSlot | None = None) -> None:
         assert call.done is not None
         self._link = link
         self._policy = policy
         self._call = call
         self._done = call.done
         self._began = began
+        self._slot = slot
         self._deadline = math.inf if call.deadline is None else call.deadline
         self._attempts_left = policy.max_attempts or math.inf
         self._backoff = min(policy.backoff, policy.backoff_max)
@@ -106,11 +116,14 @@ class RetriedAsk:
     def attempt(self) -> Call:
         limit = self._policy.attempt_timeout
         deadline = min(self._deadline, clock.now() + limit) if limit else self._deadline
+        headers, repeats = self._call.headers or {}, self._uncertain is not None
         return self._call.as_attempt(None if deadline == math.inf else deadline, self._answered,
-                                     self._call.headers or {}, self._uncertain is not None)
+                                     {**headers, "$repeat": True} if repeats else headers, repeats)
 
     def _answered(self, payload: bytes | None, error: ShardbusError | None) -> None:
         if error is None or isinstance(error, Rejected):  # the entity's answer to every attempt
+            if self._slot and self._uncertain is None:  # an uncertain attempt may still arrive
+                self._slot.release()
             self._done(payload, error)
             return
         if error.may_have_happened:
