@@ -1,6 +1,7 @@
 import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ShardbusError } from "./errors.js";
+import { discardSlots, isSlotId } from "./id-slots.js";
 import type { Reads } from "./reads.js";
 import type { Rejected } from "./rejected.js";
 import { retrying, type RetryPolicy } from "./retry.js";
@@ -218,7 +219,13 @@ export class EntityRef<Methods = AnyMethods> {
     const trace = traceOf(options) ?? this.#route.trace;
     let headers: Headers | null = trace ? { ...trace } : null;
     if (options.operation?.length !== 0 && options.operation !== undefined) {
-      headers = { ...headers, op: check.bytes("operation", options.operation, 64) };
+      const op = check.bytes("operation", options.operation, 64);
+      headers = { ...headers, op };
+      if (isSlotId(op)) {
+        // It comes from an earlier call, which the slot's next use would let the store forget.
+        discardSlots();
+        headers.$repeat = true;
+      }
     }
     return { type: this.type, id: this.#id, method: check.text("the method", method, 0, 128),
       payload: packPayload(payload, headers?.op ? REPEATABLE_PAYLOAD : PAYLOAD), headers };

@@ -2,9 +2,11 @@ import { randomBytes } from "node:crypto";
 import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ClosedError, ShardbusError } from "./errors.js";
+import { IdSlot } from "./id-slots.js";
 import { Rejected } from "./rejected.js";
 import { pack, unpack } from "./values.js";
 import { within } from "./waiting.js";
+import { ENQUEUE_TYPE } from "./wire.js";
 
 export interface RetryPolicy {
   /** Including the first. Default: as many as fit the ask's timeout. */
@@ -53,9 +55,13 @@ async function requireDeduplication(attempt: Attempt, type: string, sinceMs: num
 export async function retrying(attempt: Attempt, first: Message, given: RetryPolicy,
                                timeoutMs: number, signal?: AbortSignal): ReturnType<Attempt> {
   const policy = completePolicy(given);
+  // The id of a stored tell outlives the call. `$keep` and `$repeat` always fit: other headers
+  // take less than half of the room.
+  const slot = first.headers?.op || first.type === ENQUEUE_TYPE ? undefined : new IdSlot();
   // Nobody can repeat a generated id after the timeout, so the node may forget it then.
   const headers = first.headers?.op ? first.headers
-    : { ...first.headers, op: randomBytes(16), $keep: Math.max(1, Math.ceil(timeoutMs)) };
+    : { ...first.headers, op: slot?.id ?? randomBytes(16),
+      $keep: Math.max(1, Math.ceil(timeoutMs)) };
   const began = performance.now();
   const elapsed = () => performance.now() - began;
   const left = () => Math.max(1, Math.min(policy.attemptTimeoutMs, timeoutMs - (elapsed() | 0)));
@@ -63,9 +69,13 @@ export async function retrying(attempt: Attempt, first: Message, given: RetryPol
   for (let number = 1; ; number++) {
     try {
       if (uncertain) await requireDeduplication(attempt, first.type, elapsed(), left());
-      return await attempt({ ...first, headers, repeats: uncertain !== undefined }, left());
+      const reply = await attempt({ ...first, repeats: uncertain !== undefined,
+        headers: uncertain ? { ...headers, $repeat: true } : headers }, left());
+      if (!uncertain) slot?.release(); // an uncertain attempt may still arrive
+      return reply;
     } catch (error) {
       signal?.throwIfAborted();
+      if (error instanceof Rejected && !uncertain) slot?.release();
       // A rejection settles earlier attempts too: had one succeeded, this would be its reply.
       if (!(error instanceof ShardbusError) || error instanceof Rejected) throw error;
       if (error.mayHaveHappened) uncertain = error;

@@ -34,9 +34,23 @@ await test("an enqueue is an ask, which is repeated under one operation id", asy
   assert.equal((payloadOf(question) as { type: string }).type, "$enqueue");
   peer.reply(question, true);
   const second = await peer.take(Kind.ask);
-  assert.deepEqual(second.slice(10), first.slice(10));
+  assert.deepEqual(second.slice(10), [{ ...first[10] as object, $repeat: true }, first[11]]);
   peer.reply(second, null);
   assert.equal(await stored, undefined);
+});
+
+await test("a slot id of the user is a repeat, and ends its slot", async (t) => {
+  const { peer, cart } = await connect(t);
+  const headersOf = async (operation?: Uint8Array) => {
+    const result = cart.ask("add", 5, { ...PATIENT, retry: true, operation });
+    const ask = await peer.take(Kind.ask);
+    peer.reply(ask, null);
+    await result;
+    return ask[10] as { op: Uint8Array };
+  };
+  const { op } = await headersOf();
+  assert.deepEqual(await headersOf(op), { op, $repeat: true });
+  assert.notDeepEqual((await headersOf()).op.subarray(0, 16), op.subarray(0, 16));
 });
 
 await test("an enqueue rejects for a bad payload, and can be withdrawn", async (t) => {
