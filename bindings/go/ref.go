@@ -21,7 +21,7 @@ func (r Ref) WithOperation(id string) Ref {
 }
 
 // WithRetry returns a Ref whose asks are retried. Each ask takes effect at most once: it gets a
-// random operation id unless the Ref has one.
+// generated operation id unless the Ref has one.
 func (r Ref) WithRetry(policy RetryPolicy) Ref {
 	r.retry = &policy
 	return r
@@ -137,6 +137,11 @@ func (r Ref) message(ctx context.Context, method string, payload any) (*message,
 	}
 	if r.operation != "" {
 		m.setHeader("op", []byte(r.operation))
+	}
+	if isSlotID(r.operation) {
+		// It comes from an earlier call, which the slot's next use would let the store forget.
+		idSlots.discard()
+		m.setHeader("$repeat", true)
 	}
 	TraceFrom(ctx).addTo(m)
 	return m, nil

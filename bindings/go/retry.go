@@ -2,6 +2,7 @@ package shardbus
 
 import (
 	"context"
+	"strings"
 	"time"
 )
 
@@ -23,21 +24,18 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 	}
 	began := time.Now()
 	deadline, _ := ctx.Deadline()
-	if m.headers["op"] == nil {
-		m.setHeader("op", pack(random(), random()))
-		// Nobody can repeat this id after the deadline, so the node may forget it then.
-		keep := uint64(1)
-		if left := deadline.Sub(began); left > 0 {
-			keep += uint64((left - 1).Milliseconds())
-		}
-		m.setHeader("$keep", keep)
-	}
+	slot, hasSlot := m.ensureOperation(deadline.Sub(began))
 	var uncertain *Error // of an attempt that may have taken effect
 	for attempts, backoff := 1, least(r.Backoff, r.MaxBackoff); ; attempts++ {
-		m.repeat = uncertain != nil
+		if m.repeat = uncertain != nil; m.repeat {
+			m.setHeader("$repeat", true)
+		}
 		reply, err := r.attempt(ctx, p, m, began)
 		// A rejection settles earlier attempts too: had one succeeded, this would be its reply.
 		if err == nil || err.Code == ErrRejected {
+			if hasSlot && uncertain == nil { // an uncertain attempt may still arrive
+				idSlots.release(slot)
+			}
 			return reply, err
 		}
 		pause := err.pause(ctx, backoff/2+upTo(backoff/2))
@@ -59,6 +57,28 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 			uncertain = err
 		}
 	}
+}
+
+// ensureOperation generates an operation id unless the user has chosen one.
+func (m *message) ensureOperation(left time.Duration) (slot idSlot, hasSlot bool) {
+	if m.headers["op"] != nil {
+		return slot, false
+	}
+	// Nobody can repeat this id after the deadline, so the node may forget it then.
+	keep := uint64(1)
+	if left > 0 {
+		keep += uint64((left - 1).Milliseconds())
+	}
+	m.setHeader("$keep", keep)
+	// The id of a stored tell outlives the call, and other reserved types need no slot.
+	if strings.HasPrefix(m.typeName, "$") || keep > maxKeepMs {
+		m.setHeader("op", pack(random(), random()))
+		return slot, false
+	}
+	// $keep and $repeat always fit: other headers take less than half of the room.
+	slot = idSlots.take()
+	m.setHeader("op", slot.id())
+	return slot, true
 }
 
 func upTo(most time.Duration) time.Duration { return time.Duration(random() % uint64(most+1)) }
