@@ -207,16 +207,21 @@ public final class EntityRef {
       long deadline = Math.min(
           Clock.now() + settings.timeoutMs(),
           sender == null ? Clock.NEVER : sender.stamp(headers, true));
-      if (settings.retry() != null && settings.operation() == null) {
-        headers.put("op", UUID.randomUUID().toString());
+      boolean generatesId = settings.retry() != null && settings.operation() == null;
+      // The id of a stored tell outlives the call, and reserved types need no slot.
+      // $keep and $repeat always fit: other headers take less than half of the room.
+      IdSlot slot = generatesId && !stored && !type.startsWith("$")
+          && deadline - Clock.now() <= IdSlot.MAX_KEEP_MS ? new IdSlot() : null;
+      if (generatesId) {
+        headers.put("op", slot == null ? UUID.randomUUID().toString() : slot.id);
         // Nobody can repeat this id after the deadline, so the node may forget it then.
         headers.put("$keep", Math.max(1, deadline - Clock.now()));
       }
       Call call = new Call(message(method, headers, payload, stored), deadline, false, result,
           (reply, e) -> link.complete(result, e, () -> link.codec.decode(reply, replyType)));
       call = stored || settings.operation() == null ? call : withOldForm(call, payload);
-      if (sender == null || !sender.hold(call, this::start)) {
-        start(call);
+      if (sender == null || !sender.hold(call, due -> start(due, slot))) {
+        start(call, slot);
       }
     } catch (ShardbusException e) {
       result.completeExceptionally(e);
@@ -224,11 +229,11 @@ public final class EntityRef {
     return result;
   }
 
-  private void start(Call call) {
+  private void start(Call call, IdSlot slot) {
     if (settings.retry() == null) {
       link.ask(call);
     } else {
-      new RetriedAsk(link, settings.retry(), call).attempt();
+      new RetriedAsk(link, settings.retry(), call, slot).attempt();
     }
   }
 
@@ -252,7 +257,7 @@ public final class EntityRef {
         call.done().accept(reply, error);
       } else {
         start(new Call(new Message(type, id, ask.method(), ask.headers(), old, ask.origin()),
-            call.deadline(), false, call.result(), call.done()));
+            call.deadline(), false, call.result(), call.done()), null);
       }
     });
   }
@@ -261,6 +266,11 @@ public final class EntityRef {
     Map<String, Object> headers = new HashMap<>();
     if (settings.operation() != null) {
       headers.put("op", settings.operation());
+      if (IdSlot.isSlotId(settings.operation())) {
+        // It comes from an earlier call, which the slot's next use would let the store forget.
+        IdSlot.discardAll();
+        headers.put("$repeat", true);
+      }
     }
     if (settings.trace() != null) {
       headers.put("traceparent", settings.trace().traceparent());

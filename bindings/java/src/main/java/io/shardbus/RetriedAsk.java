@@ -11,20 +11,29 @@ final class RetriedAsk {
   private final Link link;
   private final RetryPolicy policy;
   private final Call ask;
+  private final IdSlot slot; // null if the id is not from the pool
   private final long began = Clock.now();
   private int attempts;
   private ShardbusException uncertain; // of an attempt that may have taken effect
 
-  RetriedAsk(Link link, RetryPolicy policy, Call ask) {
+  RetriedAsk(Link link, RetryPolicy policy, Call ask, IdSlot slot) {
     this.link = link;
     this.policy = policy;
     this.ask = ask;
+    this.slot = slot;
   }
 
   void attempt() {
+    if (uncertain != null) {
+      // In place, so that EntityRef's resend in the old form has it too.
+      ask.message().headers().put("$repeat", true);
+    }
     send(ask.message(), (reply, error) -> {
       // A rejection settles earlier attempts too: had one succeeded, this would be its reply.
       if (error == null || error instanceof RejectedException) {
+        if (slot != null && uncertain == null) { // an uncertain attempt may still arrive
+          slot.release();
+        }
         ask.done().accept(reply, error);
       } else {
         uncertain = error.code().mayHaveHappened() ? error : uncertain;
