@@ -1,4 +1,4 @@
-"""The header `$keep`, which lets a node forget an operation id that a retry policy generated."""
+"""`$keep` and slot ids, which let a node forget an operation id that a retry policy generated."""
 
 import math
 import time
@@ -10,6 +10,7 @@ from tap import Tap
 from waiting import wait_until
 
 TIMEOUT_MS = 600_000
+SLOT_PREFIX = b"\xffsl1"
 ADD, GET = step("add", amount=5), step("get")
 
 
@@ -58,3 +59,66 @@ def test_a_handler_does_not_pass_it_on(tapped, kind):
     inner.expect("said")
     assert worker.headers_for(inner)
     assert repr(worker.envelopes).count("$keep") == 1  # the outer call's own delivery
+
+
+def slots(tap, entity):
+    """Returns the slot and the use number of each attempt."""
+    ids = [headers["op"] for headers in tap.headers_for(entity)]
+    assert all(len(one) == 18 and one.startswith(SLOT_PREFIX) for one in ids)
+    return [(one[4:16], int.from_bytes(one[16:], "big")) for one in ids]
+
+
+def test_consecutive_calls_reuse_a_slot(tapped):
+    new, client, _ = tapped
+    entity = new("state")
+    entity.ask(ADD, retry=True)
+    assert entity.result(step("reject", "no"), retry=True)["error"] == "rejected"
+    assert entity.ask(ADD, GET, retry=True) == 10
+    (slot, use), *later = slots(client, entity)
+    assert later == [(slot, use + 1), (slot, use + 2)]
+    assert all(set(headers) == {"op", "$keep"} for headers in client.headers_for(entity))
+
+
+def test_concurrent_calls_use_different_slots(tapped):
+    new, client, _ = tapped
+    entity = new("state")
+    asks = [entity.start(step("wait", entity.id), retry=True) for _ in range(8)]
+    wait_until(lambda: len(client.headers_for(entity)) == 8, "all asks are sent")
+    entity.runner.call("open", name=entity.id)
+    assert all("value" in ask.result(PATIENCE) for ask in asks)
+    assert len({slot for slot, _ in slots(client, entity)}) == 8
+
+
+def test_a_repeat_is_marked_and_ends_its_slot(tapped):
+    new, client, _ = tapped
+    entity = new("state")
+    ask = entity.start(step("wait", entity.id), ADD, retry=True)
+    entity.expect("waiting")
+    client.cut()
+    wait_until(lambda: len(client.headers_for(entity)) > 1, "the ask is repeated")
+    entity.runner.call("open", name=entity.id)
+    assert "value" in ask.result(PATIENCE)
+    assert entity.ask(GET, retry=True) == 5
+    first, repeat, following = slots(client, entity)
+    assert first == repeat and following[0] != first[0]
+    assert [headers.get("$repeat") for headers in client.headers_for(entity)] == [None, True, None]
+
+
+def test_a_cancelled_call_ends_its_slot(tapped):
+    new, client, _ = tapped
+    entity = new("state")
+    cancel = entity.begin(step("wait", entity.id), method="cancellable", retry=True)
+    entity.expect("waiting")
+    cancel()
+    entity.expect("signalled")
+    entity.ask(GET, retry=True)
+    (cancelled, _), (following, _) = slots(client, entity)
+    assert cancelled != following
+
+
+def test_a_stored_tell_uses_no_slot(tapped):
+    new, client, _ = tapped
+    entity = new("state")
+    entity.ask(ADD, do="enqueue", retry=True)
+    [headers] = client.headers_for(entity)
+    assert headers["op"][:4] != SLOT_PREFIX
