@@ -9,10 +9,14 @@ shardbus_python_test(durable failover SCRIPT failover_test.py)
 shardbus_python_test(durable copies SCRIPT copies_test.py routine_test.py refused_rows_test.py
                      COST 30)
 shardbus_python_test(durable failover_bank SCRIPT failover_bank_test.py FULL COST 90)
+shardbus_python_test(durable patroni SCRIPT patroni_test.py FULL COST 60)
 shardbus_python_test(durable enqueue SCRIPT enqueue_test.py enqueue_faults_test.py
                      enqueue_stops_test.py COST 30)
 shardbus_python_test(durable leases SCRIPT leases_test.py round_trips_test.py)
 shardbus_python_test(durable stalls SCRIPT stalls_test.py FULL COST 90)
 shardbus_python_test(durable faults REST *_test.py COST 80)
 shardbus_command_test(durable takeover_bench COMMAND ${SHARDBUS_PYTHON} takeover_bench.py --rounds 1
+                      FULL ALONE NEEDS ${SHARDBUS_SCRIPT_NEEDS})
+shardbus_command_test(durable refused_rows_bench
+                      COMMAND ${SHARDBUS_PYTHON} refused_rows_bench.py --seconds 1
                       FULL ALONE NEEDS ${SHARDBUS_SCRIPT_NEEDS})
