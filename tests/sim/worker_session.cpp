@@ -41,7 +41,7 @@ void WorkerSession::connect() {
 void WorkerSession::reconnect(int machine) {
   if (context_.trace && ready_) context_.trace("session ends");
   host_.on_session_end();
-  context_.front.close(std::exchange(socket_, 0));
+  if (socket_ != 0) context_.front.close(std::exchange(socket_, 0));
   ready_ = leaving_ = false;
   consumed_ = 0;
   slots_.clear();
@@ -49,6 +49,24 @@ void WorkerSession::reconnect(int machine) {
   unsent_.clear();
   machine_ = machine % context_.machines;
   context_.events.after(kReconnectDelay, [this] { connect(); });
+}
+
+// A worker must not wait for FIN_ACK before it connects, because its own buffered tells may need it
+// at its next node. The packages connect at once, and this model does so only if it has to.
+void WorkerSession::move_on() {
+  if (confirmed_) return;
+  socket_ = 0;  // it stays open until DONE
+  reconnect(machine_ + 1);
+}
+
+void WorkerSession::on_drained_frame(FrontWires::Socket socket, std::string_view frame) {
+  for (wire::Envelope one; !frame.empty() && wire::next_envelope(frame, one) == Errc::ok;) {
+    if (one.kind != wire::Kind::done) continue;
+    std::string goodbye;
+    wire::encode_empty(goodbye, wire::Kind::goodbye);
+    (void)context_.front.send(socket, goodbye);
+    return context_.front.close(socket);
+  }
 }
 
 void WorkerSession::crash() {
@@ -126,12 +144,14 @@ void WorkerSession::on_connected(FrontWires::Socket) {
   send(hello_);
 }
 
-void WorkerSession::on_disconnected(FrontWires::Socket) {
+void WorkerSession::on_disconnected(FrontWires::Socket socket) {
+  if (socket != socket_) return context_.front.close(socket);
   reconnect(ready_ ? machine_ : machine_ + 1);
 }
 
 void WorkerSession::on_frame(FrontWires::Socket socket, std::string_view frame) {
   if (context_.trace) context_.trace("frame: " + frame_text(frame));
+  if (socket != socket_) return on_drained_frame(socket, frame);
   heard_ = context_.events.now();
   wire::Envelope envelope;
   while (!frame.empty() && socket == socket_) {
@@ -157,8 +177,11 @@ void WorkerSession::on_envelope(const wire::Envelope& envelope) {
       return reconnect(machine_);
     case wire::Kind::drain:
       leaving_ = true;
+      confirmed_ = false;
+      after(std::chrono::seconds(5), [this] { move_on(); });
       return send_empty(wire::Kind::fin);
     case wire::Kind::fin_ack:
+      confirmed_ = true;
       return context_.ledger.count("worker_switches");
     case wire::Kind::done:
     case wire::Kind::goodbye:

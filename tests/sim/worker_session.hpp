@@ -76,6 +76,8 @@ class WorkerSession final : private FrontWires::Peer {
 
   void connect();
   void reconnect(int machine);
+  void move_on();
+  void on_drained_frame(FrontWires::Socket socket, std::string_view frame);
   void on_envelope(const wire::Envelope& envelope);
   void on_pong();
   void heartbeat();
@@ -91,6 +93,7 @@ class WorkerSession final : private FrontWires::Peer {
   wire::Welcome welcome_;
   bool ready_ = false;
   bool leaving_ = false;
+  bool confirmed_ = false;  // FIN_ACK has followed the last DRAIN
   Time since_{};
   Time heard_{};
   Time lease_end_{};
