@@ -57,6 +57,7 @@ def test_a_node_on_a_copy_gets_no_shards_and_disturbs_nobody(start, database, ma
     assert {newcomer.add(name) for name in NAMES} == {2}
     assert set(member.owners()) == {member.name} and not member.logged("store.refused")
     assert "is a copy" in newcomer.admin("status")["held_back"]
+    assert "is a copy" in newcomer.ctl("state", "counter", NAMES[0]).stderr
     with pytest.raises(urllib.error.HTTPError, match="503") as unready:
         fetch(f"http://{http}/readyz")
     unready.value.close()

@@ -118,6 +118,10 @@ std::vector<ServerMark> ControlPlane::exchange_servers(std::vector<ServerMark> o
   return parts_->servers.others();
 }
 
+std::string ControlPlane::server_refusal() const {
+  return parts_->servers.refusal();
+}
+
 void ControlPlane::on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                            std::uint64_t cluster_id) {
   if (parts_->enter(now)) parts_->applicant.on_seed(contact, cluster, cluster_id);

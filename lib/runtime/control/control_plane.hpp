@@ -47,6 +47,8 @@ class ControlPlane {
   void on_hosted_types(Time now, std::vector<HostedType> hosts);
   // Takes this node's database servers, and gives those of the other members.
   std::vector<ServerMark> exchange_servers(std::vector<ServerMark> own);
+  // Empty unless the other members use another database server than this node.
+  [[nodiscard]] std::string server_refusal() const;
   // This node's busy time: about once a second, while wants_busy().
   void on_busy(Time now, BusyReport report);
   // A seed answered WHO. Repeat it while status().in_cluster is false.

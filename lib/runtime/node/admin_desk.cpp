@@ -23,6 +23,19 @@ bool AdminDesk::refuse_outside(const AdminCall& call) {
   return true;
 }
 
+// A copy of the database would give outdated rows, and take changes that nobody sees.
+bool AdminDesk::refuse_on_copy(const AdminCall& call) {
+  const bool uses_rows = AdminViews::answers(call.method) ||
+                         (AdminStore::answers(call.method) && call.method != "store_status" &&
+                          call.method != "store_types");
+  const std::string why = uses_rows && driver_.started() ? driver_.control().server_refusal() : "";
+  if (why.empty()) return false;
+  link_.run([to = ReplyAddress{call.asker.value, call.slot}, why](DataPlane& plane) {
+    plane.answer(to, {Errc::store_unavailable, why, {}});
+  });
+  return true;
+}
+
 void AdminDesk::down(const AdminCall& call) {
   const Result<DownArguments> given = admin_down(call.payload);
   const std::vector<Member>& members = driver_.control().members().members;
@@ -66,6 +79,7 @@ void AdminDesk::answer_database_plan(const AdminCall& call) {
 void AdminDesk::take(AdminCall& input) {
   if (input.method == "database_plan") return answer_database_plan(input);
   if (AdminHistory::answers(input.method)) return answer_history(input);
+  if (refuse_on_copy(input)) return;
   if (AdminStore::answers(input.method)) return admin_store_.answer(std::move(input));
   if (AdminViews::answers(input.method)) return admin_views_.answer(std::move(input));
   if (refuse_outside(input)) return;

@@ -37,6 +37,7 @@ class AdminDesk {
   void down(const AdminCall& call);
   void answer_history(const AdminCall& call);
   void answer_database_plan(const AdminCall& call);
+  bool refuse_on_copy(const AdminCall& call);
   bool refuse_outside(const AdminCall& call);
 
   Link& link_;
