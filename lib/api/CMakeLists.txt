@@ -1,7 +1,7 @@
 shardbus_module(node HOT reply_port.cpp
   SOURCES cancellation.cpp context.cpp rejected.cpp operation.cpp payload_tree.cpp query.cpp
   client.cpp codec.cpp enqueue.cpp entity.cpp node.cpp testing.cpp trace.cpp traffic.cpp
-  control.cpp events.cpp retried_ask.cpp retry.cpp security.cpp tell_wait.cpp)
+  control.cpp events.cpp retried_ask.cpp retry.cpp retry_slot.cpp security.cpp tell_wait.cpp)
 shardbus_module(admin SOURCES admin_client.cpp)
 shardbus_module(node SOURCES values/decimal.cpp values/event_kinds.cpp values/fit.cpp
   values/sets.cpp values/shape.cpp values/stored.cpp values/storing.cpp

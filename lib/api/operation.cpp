@@ -59,7 +59,7 @@ std::shared_ptr<Messenger> with_operation(std::shared_ptr<Messenger> via, std::s
 }
 
 std::optional<std::string> take_operation(std::shared_ptr<Messenger>& via) {
-  const auto operation = std::dynamic_pointer_cast<OperationMessenger>(via);
+  const auto operation = as_wrapper<OperationMessenger>(via);
   if (operation == nullptr) return std::nullopt;
   via = operation->inner();
   return operation->id();

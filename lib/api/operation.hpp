@@ -15,4 +15,13 @@ std::optional<std::string> take_operation(std::shared_ptr<Messenger>& via);
 // Likewise for `with_retry`.
 std::optional<AskRetryPolicy> take_retry(std::shared_ptr<Messenger>& via);
 
+// For a final class. It is much quicker than dynamic_cast, and callers may use it for each ask.
+template <class Wrapper>
+std::shared_ptr<Wrapper> as_wrapper(const std::shared_ptr<Messenger>& via) {
+  static_assert(std::is_final_v<Wrapper>);
+  const Messenger* const object = via.get();
+  if (object == nullptr || typeid(*object) != typeid(Wrapper)) return nullptr;
+  return std::static_pointer_cast<Wrapper>(via);
+}
+
 }  // namespace shardbus::detail

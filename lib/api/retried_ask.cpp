@@ -1,7 +1,5 @@
 #include "api/retried_ask.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <random>
 #include <utility>
@@ -16,18 +14,6 @@ namespace shardbus::detail {
 namespace {
 
 constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
-
-// Seeded per process as well as per thread: a forked child must not repeat its parent's ids.
-std::mt19937_64& retry_random() {
-  thread_local std::mt19937_64 random;
-  thread_local pid_t seeded_in = 0;
-  if (const pid_t pid = ::getpid(); std::exchange(seeded_in, pid) != pid) {
-    std::random_device entropy;
-    std::seed_seq seed{entropy(), entropy(), entropy(), entropy()};
-    random.seed(seed);
-  }
-  return random;
-}
 
 std::string new_operation_id() {
   std::mt19937_64& random = retry_random();
@@ -67,9 +53,12 @@ RetriedAsk::RetriedAsk(const AskRetryPolicy& policy, const Outgoing& message, mi
   std::string& headers = message_.headers;
   if (headers.empty() ||
       (wire::is_header_map(headers) && !wire::parse_headers(headers).operation)) {
-    const milliseconds keep = std::clamp<milliseconds>(timeout, milliseconds(1), kLongestAsk);
-    headers = wire::with_keep(wire::with_operation(headers, new_operation_id()),
-                              static_cast<std::uint64_t>(keep.count()));
+    const auto keep = static_cast<std::uint64_t>(
+        std::clamp<milliseconds>(timeout, milliseconds(1), kLongestAsk).count());
+    // The id of a stored tell outlives its call.
+    headers = message.type == wire::kEnqueue
+                  ? wire::with_keep(wire::with_operation(headers, new_operation_id()), keep)
+                  : wire::with_slot_id(headers, slot_.take(), keep);
   }
   if (timeout <= kLongestAsk) begin(Step::attempt, now);
 }
@@ -105,8 +94,10 @@ bool RetriedAsk::after_attempt(const ReplyView& reply, Time now) {
   }
   if (info.retry == Retry::no || ++attempts_ == policy_.max_attempts) return false;
   if (reply.error == Errc::no_such_type && message_.type == wire::kEnqueue) return false;
-  if (info.may_have_happened && !std::exchange(uncertain_, true))
+  if (info.may_have_happened && !std::exchange(uncertain_, true)) {
+    slot_.discard();
     message_.headers = wire::with_repeat(message_.headers);
+  }
   return begin(Step::backoff, now);
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "api/hotkeys/relay.hpp"
+#include "api/retry_slot.hpp"
 #include "base/time.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/retry.hpp"
@@ -37,6 +38,7 @@ class RetriedAsk {
 
   AskRetryPolicy policy_;
   KeptMessage message_;
+  RetrySlot slot_;
   Time started_;
   milliseconds allowed_;
   milliseconds timeout_;

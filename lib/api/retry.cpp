@@ -29,17 +29,24 @@ Time retry_clock() {
 }
 
 struct RetryCall {
+  RetryCall(std::shared_ptr<Messenger> inner, const AskRetryPolicy& policy, const Outgoing& message,
+            milliseconds timeout, ReplyCallback then)
+      : via(std::move(inner)),
+        steps(policy, message, timeout, retry_clock()),
+        done(std::move(then)) {}
+
   std::shared_ptr<Messenger> via;
   RetriedAsk steps;
   ReplyCallback done;
 };
 
 void run_step(const std::shared_ptr<RetryCall>& call) {
-  call->via->ask(call->steps.request(), call->steps.timeout(), [call](const ReplyView& reply) {
-    if (call->steps.advance(reply, retry_clock())) return run_step(call);
-    const Status& failure = call->steps.failure();
-    call->done(failure.ok() ? reply : ReplyView::of(failure));
-  });
+  call->via->ask(call->steps.request(), call->steps.timeout(),
+                 [call = call](const ReplyView& reply) {
+                   if (call->steps.advance(reply, retry_clock())) return run_step(call);
+                   const Status& failure = call->steps.failure();
+                   call->done(failure.ok() ? reply : ReplyView::of(failure));
+                 });
 }
 
 class RetryMessenger final : public Messenger, public ReplySource {
@@ -52,8 +59,7 @@ class RetryMessenger final : public Messenger, public ReplySource {
   void ask(const Outgoing& message, milliseconds timeout, ReplyCallback done) override {
     if (!valid_) return done({valid_.code(), valid_.text(), {}});
     if (!repeatable(message)) return inner_->ask(message, timeout, std::move(done));
-    run_step(std::make_shared<RetryCall>(
-        RetryCall{inner_, {policy_, message, timeout, retry_clock()}, std::move(done)}));
+    run_step(std::make_shared<RetryCall>(inner_, policy_, message, timeout, std::move(done)));
   }
 
   Result<std::string> ask_and_wait(const Outgoing& message, milliseconds timeout) override {
@@ -96,7 +102,7 @@ class RetryMessenger final : public Messenger, public ReplySource {
 }  // namespace
 
 std::optional<AskRetryPolicy> take_retry(std::shared_ptr<Messenger>& via) {
-  const auto retry = std::dynamic_pointer_cast<RetryMessenger>(via);
+  const auto retry = as_wrapper<RetryMessenger>(via);
   if (retry == nullptr) return std::nullopt;
   via = retry->inner();
   return retry->policy();
@@ -108,7 +114,7 @@ std::shared_ptr<Messenger> with_retry(std::shared_ptr<Messenger> via,
   if (auto id = take_operation(via))
     return with_operation(with_retry(std::move(via), policy), std::move(*id));
   // Beneath a cache, one retried ask serves all who share it.
-  if (const auto cache = std::dynamic_pointer_cast<CachingMessenger>(via))
+  if (const auto cache = as_wrapper<CachingMessenger>(via))
     return cache->over(with_retry(cache->inner(), policy));
   (void)take_retry(via);
   return std::make_shared<RetryMessenger>(std::move(via), policy);

@@ -1,12 +1,29 @@
 #include "wire/headers.hpp"
 
 #include "wire/fields.hpp"
+#include "wire/slot_id.hpp"
 
 namespace shardbus::wire {
 
 namespace {
 
 constexpr std::size_t kUsualEntryBytes = 48;
+
+// The usual headers of an ask under a retry policy: a slot id, and then `$keep`.
+constexpr std::string_view kBeforeSlotId = "\x82\xa2op\xc4\x12", kBeforeKeep = "\xa5$keep";
+
+bool parse_retry_headers(std::string_view raw, Headers& out) {
+  constexpr std::size_t kIdEnd = kBeforeSlotId.size() + kSlotIdBytes;
+  if (raw.size() < kIdEnd || !raw.starts_with(kBeforeSlotId) ||
+      !raw.substr(kIdEnd).starts_with(kBeforeKeep))
+    return false;
+  Cursor keep(raw.substr(kIdEnd + kBeforeKeep.size()));
+  const auto keep_ms = keep.narrow<std::uint32_t>();
+  if (!keep.ok()) return false;
+  out.operation = raw.substr(kBeforeSlotId.size(), kSlotIdBytes);
+  out.keep_ms = keep_ms;
+  return true;
+}
 
 // The caller appends the value.
 std::string with_header_key(std::string_view headers, std::string_view key) {
@@ -24,7 +41,7 @@ std::string with_header_key(std::string_view headers, std::string_view key) {
 
 Headers parse_headers(std::string_view raw) noexcept {
   Headers out;
-  if (raw.empty()) return out;
+  if (raw.empty() || parse_retry_headers(raw, out)) return out;
   Cursor in(raw);
   for (std::uint32_t pairs = in.map(); pairs > 0 && in.ok(); --pairs) {
     const std::string_view key = Cursor(in.raw()).bytes(kHeadersBytesMax);
@@ -163,6 +180,15 @@ std::string with_tries(std::string_view headers, const Tries& tries) {
   to.uint(tries.failures);
   to.uint(tries.deaths);
   to.uint(static_cast<std::uint64_t>(tries.due_ms));
+  return out;
+}
+
+std::string with_slot_id(std::string_view headers, std::string_view id, std::uint64_t keep_ms) {
+  if (!headers.empty()) return with_keep(with_operation(headers, id), keep_ms);
+  std::string out;
+  out.reserve(kUsualEntryBytes);
+  out.append(kBeforeSlotId).append(id).append(kBeforeKeep);
+  Writer(out).uint(keep_ms);
   return out;
 }
 

@@ -78,6 +78,8 @@ std::string with_outbox(std::string_view headers, std::string_view after);
 std::string with_tries(std::string_view headers, const Tries& tries);
 // These two add nothing if that would exceed the size limit.
 std::string with_keep(std::string_view headers, std::uint64_t keep_ms);
+// Adds both the id and `$keep`.
+std::string with_slot_id(std::string_view headers, std::string_view id, std::uint64_t keep_ms);
 std::string with_timeline(std::string_view headers, std::uint64_t database, std::uint64_t number);
 std::string with_reminder(std::string_view headers, std::string_view name);
 std::string with_text_header(std::string_view headers, std::string_view key, std::string_view text);

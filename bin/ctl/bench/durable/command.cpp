@@ -29,6 +29,7 @@ struct DurableOptions {
   bool no_baseline = false;
   bool keep = false;
   bool enqueue = false;
+  bool retry = false;
 
   [[nodiscard]] bool sqlite() const { return url.starts_with("sqlite:"); }
   // SQLite has one writer at a time.
@@ -38,7 +39,7 @@ struct DurableOptions {
 };
 
 struct DurableRun {
-  WriteTimes ours, baseline, enqueued;
+  WriteTimes ours, baseline, enqueued, retried;
   std::chrono::duration<double> until_applied{};  // of the enqueued ones
   std::chrono::duration<double, std::micro> cpu{};
   std::uint64_t resident = 0, commits = 0, errors = 0;
@@ -110,6 +111,7 @@ void enqueue_turn(const DurableOptions& options, std::chrono::nanoseconds turn,
 DurableRun take_turns(const DurableOptions& options, BenchDatabase& database,
                       const Daemons& daemons, CounterLoad& load) {
   constexpr int kTurns = 3;
+  constexpr milliseconds kSettling{1500};
   const std::chrono::nanoseconds turn(std::llround(options.seconds * 1e9 / kTurns));
   WriteTimes warm_up;
   load.write_each_once();
@@ -121,6 +123,12 @@ DurableRun take_turns(const DurableOptions& options, BenchDatabase& database,
                  unused);
   DurableRun run;
   for (int i = 0; i < kTurns && load.errors() == 0; ++i) {
+    if (options.retry) {
+      // Ids are settled about a second later. That work must fall into the turn, and into no other.
+      load.retry_for(kSettling, options.in_flight, warm_up);
+      load.retry_for(turn, options.in_flight, run.retried);
+      load.write_for(kSettling, options.in_flight, warm_up);
+    }
     if (!options.no_baseline) database.run_baseline(turn, run.baseline);
     if (options.enqueue) enqueue_turn(options, turn, daemons, load, run);
     const std::uint64_t commits = counter_sum(daemons, "commits");
@@ -218,6 +226,10 @@ void run_durable(const Globals& globals, DurableOptions options) {
   const DurableRun run = measure_durable(globals, options, cluster);
   Json figures = durable_figures(options, cluster, run);
   if (options.enqueue && run.errors == 0) figures.update(enqueue_figures(run));
+  if (options.retry && run.errors == 0) {
+    figures["retry_writes_per_s"] = std::llround(run.retried.per_s());
+    figures["retry_ratio"] = rounded(run.retried.per_s() / run.ours.per_s(), 100);
+  }
   print(globals, figures, &render_figures);
   if (run.audit.lost + run.audit.duplicates > 0)
     fail(Exit::not_met, "the stored totals differ from the acknowledged ones");
@@ -264,6 +276,9 @@ void add_durable(CLI::App& bench, const Globals& globals) {
   command.add_flag("--keep", options->keep)->description("Leave the counters in the store.");
   command.add_flag("--enqueue", options->enqueue)
       ->description("Also measure stored tells, beside the asks.");
+  command.add_flag("--retry", options->retry)
+      ->description("Also measure writes under a retry policy.")
+      ->excludes("--operation-ids");
   command.callback([&globals, options, &command] {
     refuse_node(command);
     run_durable(globals, *options);

@@ -29,6 +29,13 @@ void CounterLoad::enqueue_for(std::chrono::nanoseconds duration, std::uint32_t i
   enqueues_ = false;
 }
 
+void CounterLoad::retry_for(std::chrono::nanoseconds duration, std::uint32_t in_flight,
+                            WriteTimes& times) {
+  retries_ = true;
+  write_for(duration, in_flight, times);
+  retries_ = false;
+}
+
 void CounterLoad::run(std::uint32_t in_flight) {
   for (std::uint32_t i = 0; i < in_flight; ++i)
     send_next(std::unique_lock(mutex_), WriteTimes::Clock::now());
@@ -53,6 +60,7 @@ void CounterLoad::send_next(std::unique_lock<std::mutex> lock, Time now) {
   ++open_;
   lock.unlock();
   shardbus::EntityRef counter = client_.entity("counter", std::to_string(key));
+  if (retries_) counter = counter.with_retry({});
   if (operation_ids_)
     counter =
         counter.with_operation({reinterpret_cast<const char*>(operation.data()), sizeof operation});

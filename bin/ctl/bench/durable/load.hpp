@@ -28,6 +28,8 @@ class CounterLoad {
   void write_for(std::chrono::nanoseconds duration, std::uint32_t in_flight, WriteTimes& times);
   // The same with stored tells, which may not have been applied when this returns.
   void enqueue_for(std::chrono::nanoseconds duration, std::uint32_t in_flight, WriteTimes& times);
+  // The same as `write_for`, under the default retry policy.
+  void retry_for(std::chrono::nanoseconds duration, std::uint32_t in_flight, WriteTimes& times);
 
   [[nodiscard]] const std::vector<CounterAccount>& accounts() const { return accounts_; }
   [[nodiscard]] std::uint64_t errors() const { return errors_; }
@@ -41,7 +43,7 @@ class CounterLoad {
   void on_reply(std::uint32_t key, Time sent, const shardbus::ReplyView& reply);
 
   const bool operation_ids_;
-  bool enqueues_ = false;
+  bool enqueues_ = false, retries_ = false;
   std::mutex mutex_;  // guards the rest during a run
   std::condition_variable idle_;
   std::vector<CounterAccount> accounts_;
