@@ -17,7 +17,8 @@ void group_commands(CLI::App& app) {
         {"handoffs", "plan", "apply", "move", "unpin", "rebalance", "moves", "history"});
   group("for hot keys", {"hot", "spread", "split", "merge", "isolate", "partitions", "keys"});
   group("to take nodes out of service", {"down", "cordon", "uncordon", "drain", "confirm"});
-  group("for stored data", {"store", "state", "query", "reindex", "queues", "dead-letters"});
+  group("for stored data",
+        {"store", "state", "query", "reindex", "queues", "dead-letters", "purge"});
   group("to set up and measure", {"keygen", "bench"});
 }
 

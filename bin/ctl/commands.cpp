@@ -225,6 +225,23 @@ void add_passivate(CLI::App& app, const Globals& globals) {
   });
 }
 
+void add_purge(CLI::App& app, const Globals& globals) {
+  auto arguments = std::make_shared<EntityArguments>();
+  CLI::App& command =
+      add_command(app, "purge", "Erase a durable entity, its stored replies and dead letters.");
+  add_entity(command, *arguments);
+  on_parsed(command, arguments, [&globals](const EntityArguments& given) {
+    const std::string payload(
+        shardbus::pack(std::map<std::string, std::string>{{"type", given.type}, {"id", given.id}}));
+    const Json purged = Session(globals).ask({kNodeType, "", "purge", payload}, globals.timeout);
+    print(globals, purged, [](const Json& result) {
+      return std::string(result.at("state") == true ? "purged" : "it had no state") +
+             "; stored replies: " + cell(result.at("replies")) +
+             ", dead letters: " + cell(result.at("dead_letters")) + "\n";
+    });
+  });
+}
+
 // What a person loses by removing a node that lives.
 std::string cost_of_removing(Session& session, const std::string& node) {
   constexpr milliseconds kPatience{1000};
@@ -393,6 +410,7 @@ void add_commands(CLI::App& app, const Globals& globals) {
   add_watch(app, globals);
   add_activate(app, globals);
   add_passivate(app, globals);
+  add_purge(app, globals);
   add_inspect(app, globals);
   add_traffic(app, globals);
   add_down(app, globals);

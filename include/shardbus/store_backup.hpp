@@ -5,7 +5,7 @@
 
 #include <functional>
 
-#include "shardbus/store.hpp"
+#include "shardbus/databases.hpp"
 
 namespace shardbus {
 
@@ -58,6 +58,10 @@ SHARDBUS_EXPORT Result<BackupInfo> stream_backup(const StoreOptions& options,
 // version_mismatch (a newer format).
 SHARDBUS_EXPORT Result<BackupInfo> verify_backup(const std::string& path,
                                                  const BackupProgress& progress = {});
+
+// The name, tags and pool size of each database in an archive, and the confined types. It has no
+// databases if none of these was set. Errors: those of verify_backup, for the archive's start.
+SHARDBUS_EXPORT Result<store::Directory> read_backup_settings(const std::string& path);
 
 // Verifies an archive, then loads it into one database, in one transaction. An empty `cluster`
 // means the archive's. If it fails after it began to write, nodes refuse the database until a

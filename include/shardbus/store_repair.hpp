@@ -1,8 +1,11 @@
 // What an operator does to a PostgreSQL database; see bin/docs/database-failures.md.
 //
-// All calls work on the one database of `options.url`, whether or not nodes are running.
+// Except for detach_store, the calls work on the one database of `options.url`, whether or not
+// nodes are running.
 // Threads: safe from any; they block. Errors: those of open_store, and unknown_outcome.
 #pragma once
+
+#include <map>
 
 #include "shardbus/store.hpp"
 
@@ -26,5 +29,13 @@ SHARDBUS_EXPORT Result<std::uint32_t> migrate_store(const StoreOptions& options,
 // gives the number that were longer. Errors: also config_mismatch if the cluster has no data.
 SHARDBUS_EXPORT Result<std::uint64_t> clear_store_leases(const StoreOptions& options,
                                                          const std::string& cluster);
+
+// Makes a dump or snapshot independent of its original, and gives its new identity. `options.url`
+// is the copy of the first database, and `copies` has the URL of each other copy by its name in the
+// directory. It watches them for up to `options.lease_time`, and may be repeated after any error.
+// Errors: also invalid_argument; config_mismatch if one is an original or is being written to.
+SHARDBUS_EXPORT Result<std::string> detach_store(
+    const StoreOptions& options, const std::string& cluster,
+    const std::map<std::string, std::string>& copies = {});
 
 }  // namespace shardbus

@@ -14,7 +14,7 @@ shardbus_module(store SOURCES backup/archive.cpp backup/archive_file.cpp backup/
 #
 # The SQL files of each version become the result of the driver's schema_sql(version).
 function(shardbus_store_driver folder library)
-  set(versions VERSION_1 VERSION_2 VERSION_3 VERSION_4)
+  set(versions VERSION_1 VERSION_2 VERSION_3 VERSION_4 VERSION_5)
   cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;${versions}")
   set(steps "")
   foreach(version IN LISTS versions)
@@ -49,7 +49,7 @@ if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
             row_copy.cpp schema.cpp server_rows.cpp server_session.cpp cancel.cpp hosts.cpp
-            repair.cpp server_facts.cpp
+            operation_log.cpp repair.cpp scrub.cpp server_facts.cpp
     VERSION_1 tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
               cleanup.sql plans.sql
     VERSION_2 version_2.sql away.sql partitions.sql plans.sql
@@ -57,7 +57,9 @@ if(SHARDBUS_POSTGRESQL_TARGET)
               version_3/takeover.sql version_3/commit.sql version_3/commit_one.sql
               version_3/reads.sql version_3/older_nodes.sql plans.sql
     VERSION_4 version_4/tables.sql version_4/commit.sql version_4/reads.sql
-              version_4/older_nodes.sql plans.sql)
+              version_4/older_nodes.sql plans.sql
+    VERSION_5 version_5/tables.sql version_5/operation_log.sql version_5/older_nodes.sql
+              version_5/grants.sql plans.sql)
 endif()
 
 add_subdirectory(databases)

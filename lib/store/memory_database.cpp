@@ -269,6 +269,22 @@ std::uint64_t MemoryDatabase::remove_listed_dead_letters(
                        [&](const DeadLetter& letter) { return listed.contains(letter.number); });
 }
 
+Scrubbed MemoryDatabase::scrub(const Scrub& what) {
+  const EntityKey& key = what.entity;
+  Scrubbed done;
+  done.dead_letters = std::erase_if(dead_letters_, [&key](const DeadLetter& one) {
+    return (one.sender_type == key.type && one.sender_id == key.id) ||
+           (one.message.type == key.type && one.message.id == key.id);
+  });
+  const auto type = types_.find(key.type);
+  if (type == types_.end() || !type->second.entities.contains(key.id)) return done;
+  for (auto& [id, operation] : type->second.entities.at(key.id).operations) {
+    if (std::exchange(operation.row.reply, kReplyPurged) != kReplyPurged) ++done.replies;
+    operation.row.code = Errc::reply_evicted;
+  }
+  return done;
+}
+
 std::vector<TypeSummary> MemoryDatabase::summarize() {
   std::vector<TypeSummary> summaries;
   for (const auto& [name, type] : types_) {

@@ -210,7 +210,30 @@ Result<std::uint64_t> clear_store_leases(const StoreOptions& options, const std:
   }
 }
 
+Result<std::string> detach_store(
+    const StoreOptions& options, const std::string& cluster,
+    [[maybe_unused]] const std::map<std::string, std::string>& copies) {
+  try {
+    [[maybe_unused]] const store::DriverOptions server = store::server_options(options, cluster);
+    store::check_store_range("lease_time (ms)", options.lease_time.count(), 500, INT32_MAX);
+    std::string identity;
+#ifdef SHARDBUS_WITH_POSTGRESQL
+    identity = store::databases::detach(server, copies, options.lease_time);
+#endif
+    return identity;
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
 #ifndef SHARDBUS_WITH_POSTGRESQL
+void store::databases::require_pairings(const StoreOptions& /*first*/,
+                                        const std::string& /*cluster*/) {}
+
+void store::databases::restore_settings(const StoreOptions& /*target*/,
+                                        const std::string& /*cluster*/,
+                                        const Directory& /*saved*/) {}
+
 Result<BackupInfo> restore_database(const std::string& /*path*/, const StoreOptions& /*options*/,
                                     const LostDatabase& /*lost*/, const std::string& /*cluster*/,
                                     const BackupProgress& /*progress*/) {

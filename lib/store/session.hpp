@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/hash.hpp"
+#include "base/model/purge.hpp"
 #include "shardbus/store.hpp"
 
 namespace shardbus::store {
@@ -44,6 +45,7 @@ class Session {
   virtual std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) = 0;
   virtual std::uint64_t remove_dead_letters(std::uint64_t to_number) = 0;
   virtual std::uint64_t remove_listed_dead_letters(const std::vector<std::uint64_t>& numbers) = 0;
+  virtual Scrubbed scrub(const Scrub& what) = 0;
   virtual std::vector<TypeSummary> summarize() = 0;
   virtual ScanPage scan(const Scan& range) = 0;
 

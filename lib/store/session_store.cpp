@@ -212,6 +212,11 @@ void SessionStore::remove_dead_letters(std::uint64_t to_number, Done<std::uint64
                    [=](Session& session) { return session.remove_dead_letters(to_number); }));
 }
 
+void SessionStore::scrub(Scrub what, Done<Scrubbed> done) {
+  submit(make_call(CallKind::remove_dead_letters, 0, std::move(done),
+                   [what = std::move(what)](Session& session) { return session.scrub(what); }));
+}
+
 void SessionStore::remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
                                               Done<std::uint64_t> done) {
   submit(make_call(CallKind::remove_dead_letters, 0, std::move(done),

@@ -50,7 +50,7 @@ using SubmitCall = std::function<void(std::shared_ptr<Call>)>;
 // A RememberStore that waits for the calls it submits.
 std::shared_ptr<RememberStore> remember_through(SubmitCall submit);
 
-class SessionStore : public Store, public DeadLetterRemover {
+class SessionStore : public Store, public DeadLetterRemover, public EntityScrubber {
  public:
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;
@@ -65,6 +65,7 @@ class SessionStore : public Store, public DeadLetterRemover {
   void dead_letters(std::uint64_t after_number, std::uint32_t limit,
                     Done<std::vector<DeadLetter>> done) override;
   void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override;
+  void scrub(Scrub what, Done<Scrubbed> done) override;
   void remove_listed_dead_letters(std::vector<std::uint64_t> numbers,
                                   Done<std::uint64_t> done) override;
   void summarize(Done<std::vector<TypeSummary>> done) override;

@@ -181,6 +181,19 @@ bool walk_edits(const Versions& versions, std::string& out, int depth, const Res
 
 }  // namespace
 
+bool removes_entry(std::string_view patch) {
+  bool removes = false;
+  for (Cursor in(patch); in.ok() && in.remaining() > 0 && !removes;) {
+    const std::string_view rest(in.at(), in.remaining());
+    if (holds_map(rest) || holds_array(rest)) {
+      (void)(holds_map(rest) ? in.map() : in.array());
+    } else if (const auto edit = edit_of(in.raw())) {
+      for_each_change(*edit, [&](auto, auto value) { removes |= value.empty(); });
+    }
+  }
+  return removes;
+}
+
 std::uint64_t count_edits(std::string_view value) {
   std::uint64_t edits = 0;
   Cursor in(value);

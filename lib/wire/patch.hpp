@@ -16,6 +16,9 @@ bool is_patch(std::string_view event);
 // Includes the extension values of an application that look like edits.
 std::uint64_t count_edits(std::string_view value);
 
+// Whether one of its edits removes a key.
+bool removes_entry(std::string_view patch);
+
 // Whether it can be merged after `previous`, which is a patch or else a whole state.
 bool patch_fits(std::string_view patch, std::string_view previous, bool previous_is_patch);
 

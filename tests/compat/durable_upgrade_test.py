@@ -160,6 +160,12 @@ def test_every_acknowledged_write_is_stored_once(shardbus, release, new_database
                     move_counters_to(name, brokers[name], loads)
                 wait_for_shards_on(name, brokers[name])
                 wait_for_rounds()
+            for name in order if release == "0.3.0" else ():  # and back, on the migrated schema
+                brokers[name].process.terminate()
+                assert brokers[name].process.wait(2 * PATIENCE) == 0
+                brokers[name] = start(name, released.shardbusd(release))
+                brokers[name].ctl("wait", "--members", len(NAMES), *TYPES)
+                wait_for_rounds()
         for broker in brokers.values():
             broker.process.kill()
             broker.process.wait()

@@ -14,7 +14,7 @@ OPTIONS = {"no id": lambda number: {},
            "generated id": lambda number: {"retry": shardbus.RetryPolicy()}}
 # What a node runs periodically, or once for a new connection, type or shard.
 HOUSEKEEPING = re.compile(r"pg_class|shardbus\.(directory|find_due|meta|prune|renew|server_run"
-                          r"|types|add_type|acquire_mapped)\b")
+                          r"|migrations|types|add_type|acquire_mapped)\b")
 
 
 class RoundTrips(Proxy):

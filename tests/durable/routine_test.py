@@ -5,9 +5,10 @@ import pty
 import subprocess
 
 import pytest
-from daemons import BIN, PATIENCE, ctl, ctl_json
+from daemons import BIN, PATIENCE, SOURCE, ctl, ctl_json
 from replicated import Replicated
 from several import sql
+from slot_calls import SlotCalls
 
 DURABLE = ("--builtin-persistence", "state", "--store-timeout", "60s", "--store")
 ONE = {"amount": 1}
@@ -77,3 +78,19 @@ def test_accept_asks_on_a_terminal(database, typed, flags, accepts):
         os.close(far)
     assert (b"will be lost" in shown) == (not flags) and (code == 0) == accepts
     assert (sql(database, "SELECT accepted_s FROM shardbus.history") != [["0"]]) == accepts
+
+
+def test_a_node_that_may_not_migrate_goes_on_with_schema_4(cluster, database, app_url):
+    sql(database, (SOURCE / "tests/store/fixtures/postgresql-v4.sql").read_text())
+    sql(database, "GRANT EXECUTE ON FUNCTION pg_walfile_name TO PUBLIC; "
+                  'GRANT USAGE ON SCHEMA shardbus TO "App;1"; '
+                  'GRANT ALL ON ALL TABLES IN SCHEMA shardbus TO "App;1"')
+    node = cluster.add("a", *DURABLE, app_url, "--cluster", "new")
+    calls = SlotCalls(["ann"] * 100)
+    for version in (4, 5):
+        replies = calls.send(node.address, version)
+        assert sql(database, "SELECT max(version) FROM shardbus.migrations") == [[str(version)]]
+        ctl_json("store", "migrate", "--store", database.url)
+        node.restart()
+        assert calls.send(node.address, version, repeat=True) == replies
+    assert node.ask("counter", "ann", "get") == 200

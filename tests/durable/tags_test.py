@@ -4,7 +4,7 @@ import pathlib
 
 import msgpack
 from counter_load import HALF, ONE, ask_all, ids
-from daemons import ctl
+from daemons import SOURCE, ctl
 from several import sql, without_password
 from waiting import wait_until
 
@@ -64,3 +64,33 @@ def test_a_running_node_follows_the_pool_size(start, several):
     wait_until(lambda: threads() == before + 5, "the pool grows")
     several.store("set", "first", "--connections", "3")
     assert set(ask_all(node, names, "add", ONE).values()) == {2}
+
+
+def test_a_whole_restore_keeps_tags_and_confinement(start, several, tmp_path):
+    node, europe = start(1).first, ("--tag", "region=eu")
+    node.add("ann")
+    several.add()
+    several.store("set", "first", "--tag", "region=us", "--connections", "5")
+    several.store("set", "second", *europe)
+    several.store("move", "counter", "--to", "second")
+    several.store("move", "counter", "--drop-source")
+    several.store("confine", "counter", *europe)
+    before = several.store("databases")
+    assert several.store("backup", tmp_path / "all.sbb")["format"] == 3
+    assert node.stop() == 0
+    for archive in (tmp_path / "all.sbb", SOURCE / "tests/durable/fixtures/backup-v3.sbb"):
+        several.first.clear()
+        several.second.clear()
+        warning = several.store("restore", archive)["warning"]
+        assert "lacks its tags" in warning and "store set second --tag region=eu" in warning
+        after = several.store("databases")
+        assert after["confined"] == before["confined"] != []
+        for field in ("tags", "connections"):
+            assert after["databases"][0][field] == before["databases"][0][field]
+    several.add()
+    assert "without having region=eu" in several.refusal("move", "counter", "--to", "second")
+    several.store("set", "second", *europe)
+    several.store("move", "counter", "--to", "second")
+    several.store("move", "counter", "--drop-source")
+    assert "without having region=eu" in several.refusal("move", "counter", "--to", "first")
+    assert node.start().add("ann") == 2

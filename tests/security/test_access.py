@@ -360,3 +360,16 @@ def test_the_access_file_of_the_manual_is_valid(keys):
         re.sub("PUBLIC KEY", lambda _: keys.make(f"key{next(numbers)}").public, text))
     done = run_daemon(*keys.options(), "--check-config")
     assert done.returncode == 0 and next(numbers) == 4, done.stderr
+
+
+def test_a_purge_needs_the_right_admin(keys):
+    caller = keys.admit("caller", call={"*": ["*"]}, monitor=True)
+    operator = keys.admit("operator", admin=True)
+    with keys.cluster("--store", "memory", "--builtin-persistence", "state", names="a") as nodes:
+        with connect(keys, nodes["a"], caller) as bus:
+            counter = bus.entity("counter", "ann")
+            assert counter.ask("add", {"amount": 1}, operation="once") == 1
+            assert denied(counter, "$purge") and denied(bus.entity("$node", ""), "purge")
+            with connect(keys, nodes["a"], operator) as admin:
+                purged = admin.entity("$node", "").ask("purge", {"type": "counter", "id": "ann"})
+            assert (purged["state"], purged["replies"], counter.ask("get")) == (True, 1, 0)

@@ -45,6 +45,7 @@ foreach(mode IN ITEMS rollbacks versions watches)
 endforeach()
 shardbus_seeds(enqueue --enqueue --versions --seeds 3)
 shardbus_seeds(refusals --refusals --seeds 5)
+shardbus_seeds(slot_ids --slot-ids --splits --seeds 3)
 shardbus_seeds(overload --overload --seeds 12)
 shardbus_seeds(durable_overload --overload --versions --seeds 20)
 shardbus_seeds(autopilot --autopilot --splits --watches --seeds 4)
@@ -112,7 +113,7 @@ shardbus_seeds(leaver_without_lease --refusals --seed 82 --seeds 1)
 # In this one a call that fails by itself always comes just before one whose row is refused.
 shardbus_seeds(refusal_behind_failure --refusals --seed 783067266 --seeds 1)
 
-# In these a node is removed as failed during its stop. Its peer has missed that, or shares its fate.
+# In these a node is removed as failed during its stop. Its peer misses that, or is removed too.
 shardbus_seeds(expelled_leaver --seed 876855644 --seeds 1)
 shardbus_seeds(expelled_leavers --rollbacks --seed 896914148 --seeds 1)
 
@@ -125,6 +126,12 @@ shardbus_seeds(discarded_handler_counts --refusals --seed 5550040 --seeds 1)
 
 # In this one a backlog of stored tells drains through very small buffers.
 shardbus_seeds(narrow_outbox_window --enqueue --seed 470404000 --seeds 1)
+
+# In this one the only worker of the newer release is attached to a node on probation.
+shardbus_seeds(canary_on_probation --overload --versions --seed 653573124 --seeds 1)
+
+# In this one a drained worker's own tells wait until it has come to its next node.
+shardbus_seeds(worker_before_fin_ack --splits --durable --seed 678771307 --seeds 1)
 
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
@@ -139,6 +146,7 @@ shardbus_new_seeds(new_seeds_durable --durable)
 shardbus_new_seeds(new_seeds_versions --versions)
 shardbus_new_seeds(new_seeds_rollbacks --rollbacks)
 shardbus_new_seeds(new_seeds_enqueue --enqueue)
+shardbus_new_seeds(new_seeds_slot_ids --slot-ids --splits)
 shardbus_new_seeds(new_seeds_refusals --refusals --enqueue --watches)
 shardbus_new_seeds(new_seeds_enqueue_versions --enqueue --versions)
 shardbus_new_seeds(new_seeds_watches --splits --watches)

@@ -4,6 +4,7 @@
 #include "sim/local_account.hpp"
 #include "wire/enqueue_codec.hpp"
 #include "wire/headers.hpp"
+#include "wire/slot_id.hpp"
 
 namespace shardbus::sim {
 
@@ -159,13 +160,22 @@ BankRequest Bank::draw_request(std::size_t account) {
   return request;
 }
 
+std::string Bank::headers_of(std::size_t number) {
+  const BankRequest& request = branch_.books.request(number);
+  if (!request.has_operation()) return {};
+  std::string id = std::to_string(number);
+  if (!attempted_slots_ || request.enqueued) return wire::with_operation({}, id);
+  id.insert(0, wire::kSlotIdMarker).resize(wire::kSlotIdBytes);
+  const std::string headers = wire::with_keep(wire::with_operation({}, id), 600'000);
+  return attempted_slots_->insert(number).second ? headers : wire::with_repeat(headers);
+}
+
 void Bank::send(Origin from, Attempt attempt) {
   CancellingCaller& via = from.caller;
   const BankRequest& request = branch_.books.request(attempt.request);
   const std::string id = Books::id_of(request.account);
   const std::string payload(pack(PostingValue{attempt.request, 0}));
-  const std::string headers =
-      request.has_operation() ? wire::with_operation({}, std::to_string(attempt.request)) : "";
+  const std::string headers = headers_of(attempt.request);
   Outgoing message{branch_.type_of(request.account).name, id, method_of(request), payload, headers};
   branch_.books.attempted(attempt.request);
   std::string wrapped;

@@ -24,6 +24,7 @@ class Bank {
   void start_enqueueing() { enqueues_ = true; }
   // Some requests, and all poison tells, make changes that the database refuses.
   void start_refusals();
+  void use_slot_ids() { attempted_slots_.emplace(); }
   // Every few seconds, a standby falls behind and is then promoted.
   void plan_failovers(Duration until);
   // No new requests; retries go on.
@@ -54,6 +55,7 @@ class Bank {
   void enqueue_some(Origin from);
   BankRequest draw_request(std::size_t account);
   std::size_t any_account();
+  std::string headers_of(std::size_t number);
   void send(Origin from, Attempt attempt);
   void duplicate_soon(std::size_t request);
   void cancel_soon(std::uint64_t pick, std::uint64_t key, std::uint64_t ask);
@@ -75,7 +77,8 @@ class Bank {
   std::map<std::uint64_t, Attempt> open_;
   std::vector<Attempt> retries_;
   std::uint64_t attempts_ = 0;
-  Time old_leases_end_{};  // after the last failover
+  Time old_leases_end_{};                                 // after the last failover
+  std::optional<std::set<std::size_t>> attempted_slots_;  // by request
 };
 
 }  // namespace shardbus::sim

@@ -78,6 +78,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.watches) command += " --watches";
   if (options.enqueue) command += " --enqueue";
   if (options.refusals) command += " --refusals";
+  if (options.slot_ids) command += " --slot-ids";
   if (options.plain) command += " --plain";
   if (options.autopilot) command += " --autopilot";
   if (options.splits) command += " --splits";
@@ -296,6 +297,7 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
   app.add_flag("--watches", run.scenario.watches, "The durable workload, with watchers.");
   app.add_flag("--enqueue", run.scenario.enqueue, "as --durable, with stored tells");
+  app.add_flag("--slot-ids", run.scenario.slot_ids, "as --durable; retries use slot ids");
   app.add_flag("--refusals", run.scenario.refusals, "as --durable; the database refuses some rows");
   app.add_flag("--rollbacks", run.scenario.rollbacks,
                "as --durable, with failovers of the database that lose commits");

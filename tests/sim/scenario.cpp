@@ -57,6 +57,7 @@ class Scenario {
       bank_ = std::make_unique<Bank>(world_, calls, options_.versions, options_.watches);
     if (options_.enqueue) bank_->start_enqueueing();
     if (options_.refusals) bank_->start_refusals();
+    if (options_.slot_ids) bank_->use_slot_ids();
   }
 
   ScenarioResult run() {
@@ -97,8 +98,9 @@ class Scenario {
     options_.rollbacks =
         options_.rollbacks || config.breaks.history_unchecked || config.breaks.timeline_unnamed;
     config.durable = options_.durable || options_.rollbacks || options_.watches ||
-                     options_.enqueue || options_.refusals || options_.workers ||
-                     config.breaks.epoch_unchecked || config.breaks.reply_before_commit;
+                     options_.enqueue || options_.refusals || options_.slot_ids ||
+                     options_.workers || config.breaks.epoch_unchecked ||
+                     config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
     const auto shards = static_cast<std::uint32_t>(random_.between(1, config.durable ? 8 : 24));

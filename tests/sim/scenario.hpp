@@ -30,6 +30,7 @@ struct ScenarioOptions {
   bool watches = false;    // the bank, with watchers
   bool enqueue = false;    // the bank, with stored tells
   bool refusals = false;   // the bank, on a database that refuses some rows
+  bool slot_ids = false;   // the bank, whose retries use slot ids
   bool splits = false;     // shards are split and merged, too
   bool autopilot = false;  // likewise, by the cluster itself
   std::string break_name;  // empty, or one of breaks.hpp

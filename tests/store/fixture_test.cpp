@@ -13,6 +13,10 @@ namespace {
 constexpr std::int64_t kYear2200 = 7'258'118'400'000;
 constexpr const char* kFixtureView = R"({"items":3})";
 
+std::string slot_id(char slot) {
+  return "\xffsl1" + std::string(14, slot);
+}
+
 void write_fixture(Caller node) {
   node.type = "counter";
   const Fence counters = node.own(0);
@@ -21,7 +25,10 @@ void write_fixture(Caller node) {
   node.type = "cart";
   const Fence carts = node.own(7);
   const OutboxMessage message{5, "stock", "apples", "take", "\x80", "\x02", 1'700'000'000'000};
-  node.write(carts, put("erased", 1, "v"));
+  EntityWrite retried = put("erased", 1, "v");
+  for (const char slot : {'a', 'b', 'c', 'd'})
+    retried.operations.push_back({slot_id(slot), 42, Errc::ok, "logged", 60'000});
+  node.write(carts, retried);
   const EntityWrite everything{.id = "\0\xff"s,
                                .revision = 3,
                                .state = state_at(2, "snapshot"),
@@ -69,16 +76,20 @@ void check_version_2(const std::string& url) {
 }
 
 void adopt(const std::string& url, std::uint32_t version) {
-  const std::uint32_t newest = url.starts_with("sqlite") ? 3 : 4;
+  const std::uint32_t with_views = url.starts_with("sqlite") ? 3 : 4;
+  const std::uint32_t newest = url.starts_with("sqlite") ? 3 : 5;
   {
     const Caller tool{open_store({.url = url}, "shardbus", StoreAccess::read_only).value()};
     EXPECT_EQ(tool.store->describe().schema, version);
     EXPECT_EQ(tool.state("\0\xff"s), "snapshot");
     EXPECT_EQ(tool.summary().size(), 2);
-    EXPECT_EQ(tool.load("\0\xff"s).view, version == newest ? kFixtureView : "");
+    EXPECT_EQ(tool.load("\0\xff"s).view, version >= with_views ? kFixtureView : "");
   }
   check_fixture(url);
   if (version >= 2) check_version_2(url);
+  if (version >= 5) {
+    EXPECT_EQ((Caller{open_url(url), 2}.operation("erased", slot_id('d')).reply), "logged");
+  }
   EXPECT_EQ(open_url(url)->describe().schema, newest);
 }
 
@@ -107,7 +118,7 @@ TEST_P(Fixtures, MV44_SqliteIsAdopted) {
 }
 
 class ServerFixtures : public testing::TestWithParam<std::uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3, 4));
+INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3, 4, 5));
 
 TEST_P(ServerFixtures, MV44_PostgresqlIsAdopted) {
   const std::string url = load_postgresql(GetParam());
@@ -142,7 +153,7 @@ TEST(Fixture, NodesMigrateTogetherBesideOnesOfVersion1) {
       "shardbus.writers IN ROW EXCLUSIVE MODE");
   std::vector<std::future<std::shared_ptr<Store>>> opening(6);
   for (auto& one : opening) one = std::async(std::launch::async, [&] { return open_url(url); });
-  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 4);
+  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 5);
   writer("COMMIT");
 
   EXPECT_EQ(old_node("SELECT max(version) FROM shardbus.meta"), "1");

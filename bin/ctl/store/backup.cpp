@@ -186,24 +186,53 @@ void restore_lost(const Globals& globals, const BackupArguments& given) {
   print_progress("warning: " + lost_messages_warning(given.lost.name));
 }
 
-// An archive does not say whether there was a directory, which even one PostgreSQL database can
-// have.
+std::string tag_options(const shardbus::store::Tags& tags) {
+  std::string text;
+  for (const auto& [key, value] : tags)
+    text.append(" --tag ").append(key).append("=").append(value);
+  return text;
+}
+
+// What a restore into one database leaves for the operator; empty if there is nothing.
+std::string settings_warning(const BackupArguments& given, const BackupInfo& info,
+                             const shardbus::store::Directory& saved) {
+  if (saved.databases.empty()) {
+    if (info.databases.size() == 1) return {};
+    return "the archive has no database tags, pool sizes or confinements; if you had any, repeat "
+           "`store set` and `store confine`";
+  }
+  if (!given.url.starts_with("postgres"))
+    return "the settings of `store set` and `store confine` need PostgreSQL, and were left out";
+  const auto now = shardbus::read_directory(given.url, info.cluster);
+  std::string text;
+  const auto add = [&text](const std::string& one) { text += (text.empty() ? "" : ". ") + one; };
+  for (const auto& [type, tags] : saved.confined) {
+    if ((now ? *now : saved).allows(type, 0)) continue;
+    add("type " + type + " is confined, and this database lacks its tags: move it to one that " +
+        "has them, or if they apply here, run `store set first" + tag_options(tags) + "`");
+  }
+  for (const shardbus::store::Database& one : std::span(saved.databases).subspan(1)) {
+    if (one.tags.empty() && one.connections == 0) continue;
+    add("When you add '" + one.name + "' again, run `store set " + one.name +
+        tag_options(one.tags) + " --connections " + std::to_string(one.connections) + "`");
+  }
+  return printable(text);
+}
+
 void restore_whole(const Globals& globals, const BackupArguments& given) {
+  std::string warning;
   const auto info = with_archive(given.file, [&](const std::string& path) {
-    return shardbus::restore_store(path, backup_options(globals, given), given.cluster,
-                                   watch_backup(globals));
+    auto restored = shardbus::restore_store(path, backup_options(globals, given), given.cluster,
+                                            watch_backup(globals));
+    if (!restored) return restored;
+    if (const auto saved = shardbus::read_backup_settings(path))
+      warning = settings_warning(given, *restored, *saved);
+    return restored;
   });
-  if (!info) fail_on_store(info.error());
-  const std::string dropped =
-      "database tags, pool sizes and confinements are not restored; if you had any, repeat `store "
-      "set` and `store confine`";
-  const bool several = info->databases.size() > 1;
-  Json more = Json::object();
-  if (several) more["warning"] = dropped;
-  show_backup(globals, given, info, more);
+  show_backup(globals, given, info, warning.empty() ? Json::object() : Json{{"warning", warning}});
   if (globals.json) return;
   print_progress("restored; start the nodes with this --store");
-  print_progress((several ? "warning: " : "note: ") + dropped);
+  if (!warning.empty()) print_progress("warning: " + warning);
 }
 
 // CLI11 would read 010 as 8, which must not decide what is removed.

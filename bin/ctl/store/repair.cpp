@@ -23,7 +23,7 @@ struct RepairArguments {
 
   shardbus::StoreOptions store;
   std::string cluster = shardbus::NodeOptions().cluster;
-  std::vector<std::string> roles;
+  std::vector<std::string> roles, copies;
   bool yes = false;
 };
 
@@ -55,6 +55,32 @@ void add_migrate_command(CLI::App& store, const Globals& globals) {
     if (!version) fail_on_store(version.error());
     print(globals, {{"schema", *version}},
           [&](const Json&) { return "the schema has version " + std::to_string(*version) + "\n"; });
+  });
+}
+
+void add_detach_command(CLI::App& store, const Globals& globals) {
+  auto given = std::make_shared<RepairArguments>();
+  CLI::App& detach = add_command(store, "detach", "Give a clone its own identity and URLs.");
+  detach.add_option("--store", given->store.url, "The copy of the first database.")
+      ->required()
+      ->type_name("URL");
+  detach.add_option("--database", given->copies, "The copy of an added database. Repeatable.")
+      ->type_name("NAME=URL");
+  detach.add_option("--cluster", given->cluster, "Whose directory to change.")
+      ->capture_default_str();
+  add_duration(detach, "--lease-time", given->store.lease_time, "The lease time of the nodes");
+  detach.callback([&globals, given] {
+    std::map<std::string, std::string> copies;
+    for (const std::string& pair : given->copies) {
+      const std::size_t end = pair.find_first_of("=:");
+      if (end == std::string::npos || pair[end] != '=' ||
+          !copies.emplace(pair.substr(0, end), pair.substr(end + 1)).second)
+        fail(Exit::usage, "--database: give NAME=URL, once for each name in `store databases`");
+    }
+    const auto identity = shardbus::detach_store(given->options(globals), given->cluster, copies);
+    if (!identity) fail_on_store(identity.error());
+    print(globals, {{"identity", *identity}},
+          [](const Json&) { return "detached; start the nodes with this --store\n"; });
   });
 }
 
@@ -92,6 +118,7 @@ void add_repair_commands(CLI::App& store, const Globals& globals) {
     });
   });
   add_migrate_command(store, globals);
+  add_detach_command(store, globals);
 }
 
 }  // namespace shardbusctl

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/model/purge.hpp"
+
 namespace shardbus::access {
 namespace {
 
@@ -16,7 +18,8 @@ constexpr std::array kMonitoring{"status",  "members", "shards",        "owners"
                                  "workers", "latency", "database_plan", "flush_remembered"};
 constexpr std::array kAudited{
     "down",        "order",        "repartition",        "give_up_queued",
-    "store_state", "store_events", "store_dead_letters", "store_remove_dead_letters"};
+    "store_state", "store_events", "store_dead_letters", "store_remove_dead_letters",
+    "purge"};
 
 template <class List>
 bool is_in(const List& list, std::string_view method) {
@@ -37,6 +40,7 @@ std::shared_ptr<const Rights> rights_of_nodes() {
 
 std::string why_denied(std::string_view type, std::string_view method) {
   const std::string called = "may not call " + std::string(type) + "." + std::string(method);
+  if (method == kPurgeMethod) return called + "; ask `purge` of `$node`, which needs `admin`";
   if (!type.starts_with('$')) return called + "; add it to `call` in the access file";
   const bool monitors = type == kNodeType && is_in(kMonitoring, method);
   return called + "; in the access file, set " +
@@ -57,7 +61,7 @@ bool Rights::may_send(std::string_view type, std::string_view method) const {
     const auto found = call.find(entry);
     return found != call.end() && covers(found->second, method);
   };
-  return allowed_by(type) || allowed_by(kAny);
+  return method != kPurgeMethod && (allowed_by(type) || allowed_by(kAny));
 }
 
 bool Rights::may_host(std::string_view type) const {

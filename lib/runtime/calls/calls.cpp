@@ -5,6 +5,7 @@
 #include "runtime/calls/fingerprint.hpp"
 #include "wire/enqueue_codec.hpp"
 #include "wire/error_codec.hpp"
+#include "wire/slot_id.hpp"
 
 namespace shardbus::runtime {
 
@@ -76,7 +77,9 @@ CallPtr Calls::begin(const Request& request) {
           Attempts::backoff(*request.redelivery, request.message.method, headers.tries->failures)};
     }
     call->operation = *headers.operation;
-    call->keep_ms = request.from_outbox ? 0 : headers.keep_ms;
+    // The first attempt may still arrive, and it searches only the ids that are kept as usual.
+    const bool overtook = headers.repeat && wire::is_slot_id(call->operation);
+    call->keep_ms = request.from_outbox || overtook ? 0 : headers.keep_ms;
     call->fingerprint = fingerprint_of(request.message, context_.fingerprints);
     call->history = history->weak_from_this();
   }

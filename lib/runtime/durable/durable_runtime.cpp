@@ -50,7 +50,8 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
       loader_(read_parts()),
       refusals_(entities_, loader_),
       recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
-                           outbox_, reminders_, loader_}) {
+                           outbox_, reminders_, loader_}),
+      purges_(entities_, links, link_, table_, recorder_) {
   add_databases();
 }
 

@@ -7,6 +7,7 @@
 
 #include "runtime/durable/committer.hpp"
 #include "runtime/durable/due_scan.hpp"
+#include "runtime/durable/purges.hpp"
 #include "runtime/durable/store_watch.hpp"
 #include "runtime/durable/turn_recorder.hpp"
 
@@ -65,6 +66,9 @@ class DurableRuntime final : public DurablePort {
   void on_activate_request(Work& work, const Letter& request) override {
     recorder_.on_activate_request(record_of(work), *work.cell, request);
   }
+  Status purge(Work& work, const ReplyAddress& caller) override {
+    return purges_.start(record_of(work), caller);
+  }
   void store_dead_letter(Work& work, store::OutboxMessage notice) override;
   void on_removed(EntityShard& shard, std::string_view id) override;
 
@@ -93,6 +97,7 @@ class DurableRuntime final : public DurablePort {
   std::deque<DueScan> scans_;         // by database
   std::deque<Committer> committers_;  // by database and lane
   TurnRecorder recorder_;
+  Purges purges_;
   bool closing_ = false;
   bool closed_ = false;
   bool abandoned_ = false;

@@ -115,6 +115,7 @@ store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
     record.shard.entities.output.queue.on_write(open.barrier);
     constexpr std::size_t kUsualWrites = 3;
     open.writes.reserve(kUsualWrites);
+    open.records.reserve(kUsualWrites);
     store::EntityWrite& added = open.writes.emplace_back();
     added.id = record.id;
     added.expected_revision = added.revision = record.stored.revision;

@@ -122,6 +122,8 @@ struct Batch {
   using Cached = std::vector<T, CachedAllocator<T>>;
 
   Batch(DurableShard& of, Usage& total) : shard(of), usage(total) {}
+  static void* operator new(std::size_t bytes) { return detail::take_block(bytes); }
+  static void operator delete(void* block) { detail::give_block(block, sizeof(Batch)); }
 
   DurableShard& shard;
   std::vector<store::EntityWrite> writes;  // those that are not in flight

@@ -1,5 +1,6 @@
 #include "runtime/durable/loader.hpp"
 #include "wire/patch.hpp"
+#include "wire/slot_id.hpp"
 
 namespace shardbus::runtime {
 
@@ -78,22 +79,25 @@ bool Loader::knows_operations(Record& record, const Letter& letter) {
   constexpr int kAhead = 1024;
   StoredHistory& history = parts_.table.history(record);
   OperationIndex& index = history.index();
-  const auto state_of = [&](std::string_view id) {
-    return id.empty() ? State::absent : index.find(id).state;
-  };
-  const auto ids_of = [&history](const Letter& one) {
+  const auto ids_of = [&](const Letter& one) {
+    const auto with_state = [&index](std::string_view id, bool unhashed = false) {
+      if (id.empty()) return std::pair(id, State::absent);
+      return std::pair(id, unhashed ? index.state_of_repeat(id) : index.find(id).state);
+    };
     const wire::Headers headers = wire::parse_headers(one.message().headers);
-    return std::array{headers.operation.value_or(""), history.predecessor(headers),
-                      headers.redeliver.value_or("")};
+    const std::string_view id = headers.operation.value_or("");
+    return std::array{
+        with_state(id, (headers.repeat || headers.keep_ms == 0) && wire::is_slot_id(id)),
+        with_state(history.predecessor(headers)), with_state(headers.redeliver.value_or(""))};
   };
   const auto own = ids_of(letter);
-  const State least = std::min({state_of(own[0]), state_of(own[1]), state_of(own[2])});
+  const State least = std::min({own[0].second, own[1].second, own[2].second});
   if (least != State::unknown) return least != State::looking;
   index.drop_cache();
   const Letter* next = &letter;
   for (int i = 0; i < kAhead && next != nullptr; ++i, next = next->next) {
-    for (const std::string_view id : ids_of(*next)) {
-      if (state_of(id) != State::unknown) continue;
+    for (const auto& [id, state] : ids_of(*next)) {
+      if (state != State::unknown || index.find(id).state == State::looking) continue;
       index.set(id, {State::looking});
       add(record, {record.weak_from_this(), std::string(id)});
     }

@@ -1,6 +1,7 @@
 #include "runtime/durable/operation_index.hpp"
 
 #include "base/quick_hash.hpp"
+#include "runtime/calls/call.hpp"
 
 namespace shardbus::runtime {
 
@@ -31,16 +32,26 @@ const OperationIndex::Entry& OperationIndex::find(std::string_view id) const {
   static const Entry kUnknown;
   static const Entry kAbsent{State::absent};
   if (const auto found = entries_.find(id); found != entries_.end()) return found->second;
-  return complete_ && !hashes_.contains(hash_of(id)) ? kAbsent : kUnknown;
+  return complete_ && (hashes_.empty() || !hashes_.contains(hash_of(id))) ? kAbsent : kUnknown;
+}
+
+OperationIndex::State OperationIndex::state_of_repeat(std::string_view id) const {
+  const auto found = entries_.find(id);
+  return found == entries_.end() ? State::unknown : found->second.state;
 }
 
 void OperationIndex::set(std::string_view id, Entry entry) {
-  if (entry.state == State::open) add_hash(id);
-  entries_.insert_or_assign(std::string(id), std::move(entry));
+  entries_.insert_or_assign(Id(id), std::move(entry));
 }
 
 void OperationIndex::erase(std::string_view id) {
   if (const auto found = entries_.find(id); found != entries_.end()) entries_.erase(found);
+}
+
+void OperationIndex::store_no_late_replies() {
+  for (const auto& [id, entry] : entries_) {
+    if (entry.call != nullptr) entry.call->reply_stored = true;
+  }
 }
 
 void OperationIndex::drop_cache() {

@@ -1,5 +1,6 @@
 // What a node knows about the operation ids of one entity. The store has all of them; hashes of
-// the ids spare a new operation the lookup for as long as they fit in memory.
+// the ids spare a new operation the lookup for as long as they fit in memory. The first attempt
+// under a slot id leaves no hash, because its repeats are marked and always ask the store.
 #pragma once
 
 #include <tsl/robin_set.h>
@@ -8,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/block_cache.hpp"
 #include "runtime/durable/usage.hpp"
 #include "shardbus/store_records.hpp"
 
@@ -29,15 +31,20 @@ class OperationIndex {
   OperationIndex(Usage& hashes, std::uint64_t secret, const std::vector<std::string>& loaded);
 
   [[nodiscard]] const Entry& find(std::string_view id) const;
+  // Draws no conclusion from the hashes.
+  [[nodiscard]] State state_of_repeat(std::string_view id) const;
   void set(std::string_view id, Entry entry);
+  void add_hash(std::string_view id);
   void erase(std::string_view id);
   void drop_cache();
+  // The calls whose ports were kept are answered as usual, but their records stay as they are.
+  void store_no_late_replies();
 
  private:
   [[nodiscard]] std::uint32_t hash_of(std::string_view id) const;
-  void add_hash(std::string_view id);
 
-  std::map<std::string, Entry, std::less<>> entries_;
+  using Id = std::basic_string<char, std::char_traits<char>, CachedAllocator<char>>;
+  std::map<Id, Entry, std::less<>, CachedAllocator<std::pair<const Id, Entry>>> entries_;
   tsl::robin_set<std::uint32_t> hashes_;
   bool complete_;  // every id of the entity has its hash there
   std::uint64_t secret_;

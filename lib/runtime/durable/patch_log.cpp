@@ -17,6 +17,7 @@ void PatchLog::load(store::StoredEntity& stored) {
     if (!stored.state.data || !wire::is_patch(event.data)) break;
     stored_bytes_ += event.data.size() + kRowOverhead;
     last_stored_ = event.revision;
+    removes_ = removes_ || wire::removes_entry(event.data);
   }
   wire::merge_stored_patches(stored);
   journal = stored.events.empty() ? Journal::usable : Journal::has_history;
@@ -41,6 +42,7 @@ void PatchLog::add(Recovery& stored, Changes& changes, bool may_store) {
   if (may_store && journal == Journal::usable &&
       std::max(stored_bytes_, kSmallState) < stored.state.data->size()) {
     last_stored_ = stored.revision + 1;
+    removes_ = removes_ || wire::removes_entry(changes.events[0]);
     return;
   }
   merge(stored.state);
@@ -59,6 +61,7 @@ void PatchLog::merge(store::State& state) {
 std::uint64_t PatchLog::end() {
   unmerged_.clear();
   stored_bytes_ = 0;
+  removes_ = false;
   return std::exchange(last_stored_, 0);
 }
 

@@ -24,6 +24,9 @@ class PatchLog {
   // The state is written whole. Returns the revision up to which to delete the journal, or 0.
   std::uint64_t end();
   void shed() { unmerged_ = {}; }
+  [[nodiscard]] bool any_stored() const { return last_stored_ != 0; }
+  // Whether one of those removes an entry that is still in the store.
+  [[nodiscard]] bool hides_removal() const { return removes_; }
   [[nodiscard]] std::size_t unmerged() const { return unmerged_.size(); }
 
   // Rewriting a state of this size costs the database no more than adding and deleting a row.
@@ -34,6 +37,7 @@ class PatchLog {
   std::vector<std::string> unmerged_;  // those after the state in memory
   std::size_t stored_bytes_ = 0;
   std::uint64_t last_stored_ = 0;
+  bool removes_ = false;
 };
 
 }  // namespace shardbus::runtime

@@ -1,6 +1,7 @@
 #include "runtime/durable/stored_history.hpp"
 
 #include "runtime/durable/durable_table.hpp"
+#include "wire/slot_id.hpp"
 
 namespace shardbus::runtime {
 
@@ -56,6 +57,11 @@ bool StoredHistory::is_current_tick(const wire::Headers& headers) const {
   return wire::parse_headers(lane.messages.at(tick->second).headers).operation == headers.operation;
 }
 
+void StoredHistory::open(const CallPtr& call) {
+  if (call->keep_ms == 0 || !wire::is_slot_id(call->operation)) index_.add_hash(call->operation);
+  index_.set(call->operation, {OperationIndex::State::open, call});
+}
+
 void StoredHistory::write(Call& call) {
   // Every retry would get the same answer, so it must not invite one.
   if (call.reply && call.reply->code != Errc::ok && is_passing(call.reply->code))
@@ -66,6 +72,8 @@ void StoredHistory::write(Call& call) {
   store::EntityWrite& write = table_.write(record_, sizeof(store::Operation) + reply.data.size());
   // A connection that delays a repeat for this long has been given up by both sides.
   constexpr std::int64_t kTransitMs = 60'000;
+  // A late reply replaces the first record, which a store may have put into a log.
+  if (call.ran_before && wire::is_slot_id(call.operation)) call.keep_ms = 0;
   write.operations.push_back({call.operation, call.fingerprint, reply.code, std::move(reply.data),
                               call.keep_ms == 0 ? 0 : call.keep_ms + kTransitMs});
 }

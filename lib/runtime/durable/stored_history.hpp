@@ -27,9 +27,7 @@ class StoredHistory final : public CallHistory {
   [[nodiscard]] bool diverges(const wire::Headers& headers) const override;
   std::optional<OwnedReply> objection(const wire::Headers& headers) override;
   void on_repeat(const wire::Headers& headers) override;
-  void open(const CallPtr& call) override {
-    index_.set(call->operation, {OperationIndex::State::open, call});
-  }
+  void open(const CallPtr& call) override;
   bool finish(const CallPtr& call, const ReplyView& reply) override;
   // From now on, only the store decides whether it may run again.
   void forget(const Call& call) override { index_.erase(call.operation); }

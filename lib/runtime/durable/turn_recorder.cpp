@@ -82,7 +82,31 @@ void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
   } else {
     apply(record, turn, changes);
   }
+  if (turn.kind == Turn::Kind::deactivate && record.patches) fold_patches(record, turn.reason);
   hold_replies(record, turn, changes);
+}
+
+void TurnRecorder::erase(Record& record) {
+  Changes changes{.erase = record.is_stored()};
+  write(record, changes, false);
+  parts_.reminders.cancel_all(record);
+  record.spoiled = true;
+}
+
+// The stored state still has the entries that its patches have removed or replaced. Writing it
+// whole would slow a move or a rollback, so those do that only for a removal.
+void TurnRecorder::fold_patches(Record& record, StopReason reason) {
+  PatchLog& patches = *record.patches;
+  const bool hurries = reason == StopReason::moved || reason == StopReason::failed;
+  if (!patches.any_stored() || (hurries && !patches.hides_removal()) || !record.can_recover())
+    return;
+  patches.merge(record.stored.state);
+  const std::size_t bytes = record.stored.state.data->size();
+  store::EntityWrite& write = parts_.table.write(record, bytes);
+  parts_.table.note_value(record.shard, bytes);
+  write.state = record.stored.state;
+  write.remove_events_to = patches.end();
+  write.events.clear();
 }
 
 // They nearly always come in the order of their messages.

@@ -25,6 +25,8 @@ class TurnRecorder {
 
   // See DurablePort::commit.
   void record(Record& record, Turn& turn, TurnResult& result);
+  // As if a handler had erased the entity. Nothing that its object still does is stored.
+  void erase(Record& record);
   // See DurablePort::on_activate_request.
   void on_activate_request(Record& record, Cell& cell, const Letter& request);
 
@@ -39,6 +41,7 @@ class TurnRecorder {
   void write(Record& record, Changes& changes, bool from_hook);
   void apply(Record& record, Turn& turn, Changes& changes);
   void write_entity(Record& record, Changes& changes);
+  void fold_patches(Record& record, StopReason reason);
   void write_view(Record& record, Changes& changes);
   void finish_tick(Record& record, const Letter& letter, Call& call);
   void hold_replies(Record& record, Turn& turn, Changes& changes);

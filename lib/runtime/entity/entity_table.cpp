@@ -37,7 +37,8 @@ store::OutboxMessage Letter::copy() const {
 LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   LetterTraits traits;
   if (message.method == kActivateMethod) traits.kind = LetterTraits::Kind::activate;
-  if (message.method == kPassivateMethod) traits.kind = LetterTraits::Kind::passivate;
+  if (message.method == kPassivateMethod || message.method == kPurgeMethod)
+    traits.kind = LetterTraits::Kind::passivate;
   for (const MethodOptions& method : kind.behaviour.methods) {
     if (method.name != message.method) continue;
     traits.access = method.access;

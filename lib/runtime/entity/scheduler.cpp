@@ -404,6 +404,28 @@ bool Scheduler::take(Work& work, Letter& letter, Letters& into) {
   return true;
 }
 
+[[gnu::cold]] void Scheduler::purge(Work& work, std::unique_ptr<Letter> letter) {
+  EntityShard& shard = *work.shard;
+  const ReplyAddress caller = letter->reply_address(context_.self());
+  // Timers and stored messages have passed no check of the right `admin`.
+  if (!caller.valid() || letter->traits.outbox)
+    return turns_.refuse(std::move(letter), Errc::no_such_method, kPurgeMethod);
+  if (shard.kind.durable == nullptr) {
+    return turns_.refuse(std::move(letter), Errc::invalid_argument,
+                         "the type " + shard.kind.info->name +
+                             " is not durable; passivate the entity to drop its state");
+  }
+  if (const Status begun = shard.kind.durable->purge(work, caller); !begun)
+    return turns_.refuse(std::move(letter), ReplyView::of(begun));
+  table_.recycle(std::move(letter));
+  if (shard.watched != nullptr)
+    shard.watched->on_event(shard, work.cell->id(), WatchPort::Event::wrote);
+  if (work.cell->phase() == core::Phase::active)
+    return activations_.request_stop(shard, *work.cell, StopReason::requested);
+  activations_.timers().cancel_all(shard.key(), work.cell->id());
+  Activations::note(shard, *work.cell, RememberPort::Step::passivated);
+}
+
 void Scheduler::control(Work& work, Letter& letter) {
   EntityShard& shard = *work.shard;
   table_.schedule(work);
@@ -413,6 +435,7 @@ void Scheduler::control(Work& work, Letter& letter) {
     return turns_.refuse(letters.pop(), Errc::config_mismatch,
                          "the entity's worker lacks the lifecycle feature; upgrade the worker");
   }
+  if (letter.message().method == kPurgeMethod) return purge(work, letters.pop());
   const bool active = work.cell->phase() == core::Phase::active;
   if (letter.traits.kind == LetterTraits::Kind::passivate) {
     if (active)

@@ -68,6 +68,7 @@ class Scheduler {
   bool is_moot(Work& work, const Letter& letter);
   bool begin(Work& work, Letter& letter);
   bool take(Work& work, Letter& letter, Letters& into);
+  void purge(Work& work, std::unique_ptr<Letter> letter);
   void control(Work& work, Letter& letter);
   bool invoke(Work& work, Letter& letter);
   void invoke_shared(Work& work, Letter& letter, Host& host);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/model/purge.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/outputs.hpp"
 #include "runtime/entity/turn.hpp"
@@ -58,6 +59,9 @@ class DurablePort {
   virtual void commit(Turn& turn, TurnResult& result) = 0;
   // The active, prepared entity got `$activate`, which stores a new entity as a write does.
   virtual void on_activate_request(Work& work, const Letter& request) = 0;
+  // For a prepared entity without turns, which the caller then passivates. Unless it fails, it has
+  // erased the entity, and answers `caller` once the store has nothing else of it.
+  virtual Status purge(Work& work, const ReplyAddress& caller) = 0;
   // For a prepared entity; see InterruptedTells.
   virtual void store_dead_letter(Work& work, store::OutboxMessage notice) = 0;
   // The entity is inactive and has no messages.

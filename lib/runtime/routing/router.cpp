@@ -3,11 +3,14 @@
 #include <algorithm>
 
 #include "base/delay.hpp"
+#include "base/model/purge.hpp"
 #include "base/raised.hpp"
 #include "core/delivery/refusals.hpp"
 #include "runtime/routing/audit_trail.hpp"
+#include "shardbus/codec.hpp"
 #include "wire/enqueue_codec.hpp"
 #include "wire/headers.hpp"
+#include "wire/text.hpp"
 #include "wire/watch_codec.hpp"
 
 namespace shardbus::runtime {
@@ -16,6 +19,19 @@ namespace {
 
 constexpr Duration kSweep = std::chrono::milliseconds(100);
 constexpr Duration kFenceRetry = std::chrono::milliseconds(100);
+
+using PurgeArguments = std::map<std::string, std::string>;
+
+// Empty if they are valid. It cannot be undone, so an unknown key such as `dry_run` is an error.
+std::string_view purge_objection(const Result<PurgeArguments>& given) {
+  if (!given || given->size() != 2 || !given->contains("type") || !given->contains("id"))
+    return "`purge` takes a map with the strings `type` and `id`, and nothing else";
+  if (given->at("id").size() > wire::kEntityIdBytesMax) return "an id has at most 256 bytes";
+  const std::string& type = given->at("type");
+  const bool valid = !type.empty() && !type.starts_with('$') &&
+                     type.size() <= wire::kTypeBytesMax && wire::valid_utf8(type);
+  return valid ? "" : "that is no name of an entity type; give one of a durable type";
+}
 
 // Calls between entities finish work that holds memory, and passivation frees it.
 [[gnu::cold]] bool passes_memory_limit(const wire::Message& ask) {
@@ -67,7 +83,7 @@ void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline
   message.correlation = {{}, context_.self(), slot};
   Errc outcome = Errc::ok;
   if (message.type.starts_with('$')) {
-    outcome = route_admin(message, slot);
+    outcome = route_admin(message, slot, deadline);
   } else if (context_.has_older_member() && wire::parse_headers(message.headers).read) {
     return asks_.refuse(context_.self(), slot, Errc::version_mismatch, kNeedsWatches);
   } else if (Type* type = shards_.find_type(message.type)) {
@@ -375,7 +391,21 @@ Errc Router::submit_to_queue(wire::Message& message, std::uint64_t slot, Time de
                deadline);
 }
 
-Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
+[[gnu::cold, gnu::noinline]] void Router::route_purge(wire::Message message, std::uint64_t slot,
+                                                      Time deadline) {
+  std::optional<msgpack::zone> zone;
+  const auto given = detail::unpack_into<PurgeArguments>(zone, message.payload);
+  if (const std::string_view why = purge_objection(given); !why.empty())
+    return asks_.refuse(context_.self(), slot, Errc::invalid_argument, why);
+  message.type = given->at("type");
+  message.id = given->at("id");
+  message.method = kPurgeMethod;
+  message.headers = {};
+  message.payload = pack_nothing();
+  route_ask(message, slot, deadline, 0);
+}
+
+Errc Router::route_admin(const wire::Message& message, std::uint64_t slot, Time deadline) {
   if (message.type == wire::kEnqueue) return queues_.take(message, slot);
   if (message.type == kDelayType || message.type == wire::kWatch) {
     asks_.slots().at(slot).origin.background = true;
@@ -385,6 +415,10 @@ Errc Router::route_admin(const wire::Message& message, std::uint64_t slot) {
   if (message.type != access::kNodeType) return Errc::no_such_type;
   if (access::is_audited(message.method))
     audit_request(context_, sessions_, message, asks_.slots().at(slot).origin);
+  if (message.method == "purge") {
+    route_purge(message, slot, deadline);
+    return Errc::ok;
+  }
   if (message.id.empty() || message.id == context_.config.self.name) {
     if (Asks::Ask* ask = asks_.slots().find(slot)) ask->target = context_.self();
     on_admin(message, context_.self(), slot);

@@ -98,7 +98,8 @@ class Router final : public LocalSender {
   void on_branch_fence_ok(Type& type, const wire::FenceOk& answer);
   void pass_client_fence(Shard& shard, const wire::Fence& fence);
   void on_client_fence_ok(const Shard& shard, const wire::FenceOk& answer);
-  Errc route_admin(const wire::Message& message, std::uint64_t slot);
+  Errc route_admin(const wire::Message& message, std::uint64_t slot, Time deadline);
+  void route_purge(wire::Message message, std::uint64_t slot, Time deadline);
   void on_admin(const wire::Message& message, NodeKey asker, std::uint64_t slot);
   [[nodiscard]] Time deadline_of(const wire::Message& message) const {
     return message.time_left_ms == 0

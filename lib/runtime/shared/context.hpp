@@ -251,6 +251,7 @@ struct DataContext {
   [[nodiscard]] NodeKey self() const { return config.self.key; }
   // One from before 0.3.0.
   [[nodiscard]] bool has_older_member() const { return fingerprints == FingerprintBy::bytes; }
+  bool has_member_before_0_4 = false;
   [[nodiscard]] Time pulse() const { return config.pulse->load(std::memory_order_relaxed); }
   // Unlike `now`, this advances during a slow inline handler.
   [[nodiscard]] Time recent() const { return std::max(now, pulse()); }

@@ -6,7 +6,13 @@ namespace shardbus::store::backup {
 namespace {
 
 // Every record is an array that starts with one of these, or with a Table.
-enum class Tag : std::uint8_t { header = 0, shard = 100, end = 101 };
+enum class Tag : std::uint8_t {
+  header = 0,
+  shard = 100,
+  end = 101,
+  database = 102,
+  confinement = 103
+};
 
 constexpr std::size_t kFullBlockBytes = 1U << 20;
 constexpr std::array kShardNumbers{
@@ -33,6 +39,11 @@ class RecordPacker {
   RecordPacker& bytes(std::string_view value) {
     packer_.pack_bin(static_cast<std::uint32_t>(value.size()));
     block_ += value;
+    return *this;
+  }
+  RecordPacker& tags(const Tags& all) {
+    array(all.size());
+    for (const auto& [key, value] : all) array(2).bytes(key).bytes(value);
     return *this;
   }
   void write(const char* data, std::size_t size) { block_.append(data, size); }
@@ -102,6 +113,38 @@ class RecordReader {
   std::string_view rest_;
 };
 
+// Follows the header. Returns the tag of the next record.
+std::uint8_t unpack_settings(RecordReader& records, Directory& settings) {
+  const auto tags_in = [](const msgpack::object& field) {
+    const auto pairs = field.as<std::vector<std::pair<std::string, std::string>>>();
+    return Tags(pairs.begin(), pairs.end());
+  };
+  std::uint8_t tag = records.next();
+  for (; Tag{tag} == Tag::database; tag = records.next()) {
+    const auto fields = fields_of(records.record(), 4);
+    settings.databases.push_back({.name = fields[1].as<std::string>(),
+                                  .tags = tags_in(fields[2]),
+                                  .connections = fields[3].as<std::uint32_t>()});
+  }
+  for (; Tag{tag} == Tag::confinement; tag = records.next()) {
+    const auto fields = fields_of(records.record(), 3);
+    settings.confined[fields[1].as<std::string>()] = tags_in(fields[2]);
+  }
+  return tag;
+}
+
+template <class Read>
+auto read_from_start(BlockReader& file, Read read) {
+  file.rewind();
+  try {
+    return read();
+  } catch (const msgpack::type_error&) {
+    file.damaged("a record has the wrong fields");
+  } catch (const msgpack::unpack_error&) {
+    file.damaged("a record cannot be decoded");
+  }
+}
+
 BackupInfo read_records(BlockReader& file, const RowDatabase::Sink& sink) {
   const auto checked = [&](auto step) {
     try {
@@ -116,7 +159,8 @@ BackupInfo read_records(BlockReader& file, const RowDatabase::Sink& sink) {
   BackupInfo info{file.format(), header[1].as<std::string>(), header[2].as<std::int64_t>(),
                   header[3].as<std::vector<std::string>>()};
   Inventory inventory;
-  std::uint8_t tag = records.next();
+  Directory settings;
+  std::uint8_t tag = unpack_settings(records, settings);
   for (; tag >= 1 && tag <= kTables.size(); tag = records.next()) {
     const Row row = unpack_row(Table{tag}, records.record());
     checked([&] { inventory.add(row, records.bytes()); });
@@ -137,13 +181,22 @@ BackupInfo read_records(BlockReader& file, const RowDatabase::Sink& sink) {
 
 }  // namespace
 
-ArchiveWriter::ArchiveWriter(BlockWriter& file, BackupInfo info)
+ArchiveWriter::ArchiveWriter(BlockWriter& file, BackupInfo info, const Directory& settings)
     : file_(file), info_(std::move(info)) {
-  info_.format = std::max(info_.format, 1U);
+  const bool has_settings = !settings.confined.empty() ||
+                            std::ranges::any_of(settings.databases, [](const Database& one) {
+                              return !one.tags.empty() || one.connections != 0;
+                            });
+  info_.format = std::max(info_.format, has_settings ? kSettingsFormat : 1U);
   file_.set_format(info_.format);
   RecordPacker out(block_, Tag::header, 3);
   out.bytes(info_.cluster).number(info_.time_ms).array(info_.databases.size());
   for (const std::string& location : info_.databases) out.bytes(location);
+  if (!has_settings) return;
+  for (const Database& one : settings.databases)
+    RecordPacker(block_, Tag::database, 3).bytes(one.name).tags(one.tags).number(one.connections);
+  for (const auto& [type, tags] : settings.confined)
+    RecordPacker(block_, Tag::confinement, 2).bytes(type).tags(tags);
 }
 
 void ArchiveWriter::end_record() {
@@ -180,14 +233,17 @@ BackupInfo ArchiveWriter::finish() {
 }
 
 BackupInfo read_archive(BlockReader& file, const RowDatabase::Sink& sink) {
-  file.rewind();
-  try {
-    return read_records(file, sink);
-  } catch (const msgpack::type_error&) {
-    file.damaged("a record has the wrong fields");
-  } catch (const msgpack::unpack_error&) {
-    file.damaged("a record cannot be decoded");
-  }
+  return read_from_start(file, [&] { return read_records(file, sink); });
+}
+
+Directory read_settings(BlockReader& file) {
+  return read_from_start(file, [&file] {
+    RecordReader records(file);
+    Directory settings;
+    records.next();
+    unpack_settings(records, settings);
+    return settings;
+  });
 }
 
 }  // namespace shardbus::store::backup

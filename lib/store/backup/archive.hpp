@@ -9,8 +9,9 @@ namespace shardbus::store::backup {
 
 class ArchiveWriter {
  public:
-  // Takes the cluster, time and databases from `info`.
-  ArchiveWriter(BlockWriter& file, BackupInfo info);
+  // Takes the cluster, time and databases from `info`, and what read_backup_settings gives from
+  // `settings`.
+  ArchiveWriter(BlockWriter& file, BackupInfo info, const Directory& settings = {});
 
   void add(const Row& row);
   // Publishes the file.
@@ -27,5 +28,7 @@ class ArchiveWriter {
 
 // Reads the file from its start. The rows are known to be right and complete only once it returns.
 BackupInfo read_archive(BlockReader& file, const RowDatabase::Sink& sink);
+// Reads only the start of the file.
+Directory read_settings(BlockReader& file);
 
 }  // namespace shardbus::store::backup

@@ -7,7 +7,8 @@
 namespace shardbus::store::backup {
 
 // Format 2 adds views. An archive without any has format 1, which older releases can read.
-inline constexpr std::uint32_t kFormat = 2;
+inline constexpr std::uint32_t kFormat = 3;
+inline constexpr std::uint32_t kViewsFormat = 2, kSettingsFormat = 3;
 
 // Writes under a temporary name, which it removes unless `publish` was called.
 class BlockWriter {

@@ -3,6 +3,7 @@
 #include "shardbus/databases.hpp"
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
+#include "store/databases/routed.hpp"
 
 namespace shardbus::store::backup {
 namespace {
@@ -56,12 +57,14 @@ void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& se
 Whereabouts locate_databases(const std::string& url, const std::string& cluster) {
   const Directory directory = read_directory(url, cluster).value();
   Whereabouts whereabouts{.version = directory.version, .homes = directory.types};
+  whereabouts.settings.confined = directory.confined;
   std::vector<std::uint32_t> positions;  // in the snapshot, by number
   for (const Database& database : directory.databases) {
     positions.push_back(static_cast<std::uint32_t>(whereabouts.urls.size()));
     if (database.removed()) continue;
     whereabouts.urls.push_back(database.url);
     whereabouts.identities.push_back(database.identity);
+    whereabouts.settings.databases.push_back(database);
   }
   for (auto& [type, homes] : whereabouts.homes) {
     for (std::uint32_t& home : homes) home = positions[home];
@@ -75,6 +78,7 @@ Result<BackupInfo> back_up_to(const Target& target, const StoreOptions& options,
   try {
     BlockWriter file(target, progress);
     const auto locate = [&] { return locate_databases(options.url, cluster); };
+    if (locate().urls.size() > 1) databases::require_pairings(options, cluster);
     return write_backup(options, cluster, locate, file);
   } catch (const ResultError& error) {
     if (error.status().code() != Errc::unknown_outcome) return error.status();
@@ -91,8 +95,8 @@ BackupInfo write_backup(const StoreOptions& options, const std::string& cluster,
   BackupInfo info{.cluster = cluster, .time_ms = snapshot.parts.front().time_ms};
   for (const SnapshotPart& part : snapshot.parts)
     info.databases.push_back(part.database->describe().location);
-  if (has_views(snapshot, layouts)) info.format = kFormat;
-  ArchiveWriter archive(file, std::move(info));
+  if (has_views(snapshot, layouts)) info.format = kViewsFormat;
+  ArchiveWriter archive(file, std::move(info), snapshot.whereabouts.settings);
   for (const auto& [type, layout] : layouts) archive.add({.type = type, .texts = {layout}});
   for (const Table table : kTables) {
     if (table == Table::types) continue;
@@ -116,6 +120,16 @@ Result<BackupInfo> backup_store(const StoreOptions& options, const std::string& 
 Result<BackupInfo> stream_backup(const StoreOptions& options, const std::string& cluster,
                                  int descriptor, const BackupProgress& progress) {
   return store::backup::back_up_to(descriptor, options, cluster, progress);
+}
+
+Result<store::Directory> read_backup_settings(const std::string& path) {
+  try {
+    const BackupProgress silent;
+    store::backup::BlockReader file(path, silent);
+    return store::backup::read_settings(file);
+  } catch (const ResultError& error) {
+    return error.status();
+  }
 }
 
 Result<BackupInfo> verify_backup(const std::string& path, const BackupProgress& progress) {

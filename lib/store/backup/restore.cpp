@@ -2,6 +2,7 @@
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
 #include "store/backup/share.hpp"
+#include "store/databases/routed.hpp"
 
 namespace shardbus::store::backup {
 namespace {
@@ -125,6 +126,7 @@ Result<BackupInfo> restore_store(const std::string& path, const StoreOptions& op
     const auto target = store::open_rows(options, info.cluster, StoreAccess::read_write);
     backup::mark_target(*target.value(), info.cluster);
     stage = Stage::loading;
+    store::databases::restore_settings(options, info.cluster, backup::read_settings(file));
     backup::load_archive(file, info, **target, info.cluster);
     stage = Stage::committing;
     (*target)->commit();

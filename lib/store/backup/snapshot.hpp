@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "shardbus/databases.hpp"
 #include "shardbus/store_rows.hpp"
 
 namespace shardbus::store::backup {
@@ -14,6 +15,7 @@ struct Whereabouts {
   std::uint64_t version = 0;
   // The database of each root shard. Other types are in the first.
   std::map<std::string, std::vector<std::uint32_t>, std::less<>> homes{};
+  Directory settings{};  // see ArchiveWriter
 
   // The database with the current version of a row that has an id. A move leaves copies in others.
   [[nodiscard]] std::size_t home(const Row& row) const;

@@ -1,6 +1,7 @@
 // The commands that change the directory. Each records its intent there before it touches a shard.
 #include <thread>
 
+#include "store/databases/pairing.hpp"
 #include "store/databases/removal.hpp"
 #include "store/databases/routed.hpp"
 #include "store/databases/settings.hpp"
@@ -143,9 +144,11 @@ class Admin final : public DatabaseAdmin {
     Connection& db = fleet.examine(database);
     if (known == databases.end()) {
       require_unused(db, fleet.directory(), database, fleet.cluster());
+      PairingCheck(fleet.at(0), db, database, options_).require();
       databases.push_back(database);
       mark_as_added(db, fleet.cluster(), fleet.directory());
     } else if (known->identity == database.identity) {
+      PairingCheck(fleet.at(0), db, database, options_).require();
       known->url = database.url;
     } else {
       refuse_command("'" + name + "' already names another database, added as " + known->url +
@@ -179,9 +182,11 @@ class Admin final : public DatabaseAdmin {
     }
     if (move.from.empty()) refuse_command("these shards are already in database '" + to + "'");
     for (const std::uint32_t database : databases_of(move)) fleet->at(database);
+    const Directory before = directory;
     directory.types[type] = homes;
     directory.moves[type] = move;
-    require_confinement(directory, type, "choose another, or change that with `store confine`");
+    require_confinement(directory, before, type,
+                        "choose another, or change that with `store confine`");
     carry_out(std::move(fleet), type, options, progress);
   }
 
@@ -223,7 +228,7 @@ class Admin final : public DatabaseAdmin {
     if (directory.version == 0) require_known_cluster(fleet.at(0), fleet.cluster());
     change_database(directory.databases[database_named(directory, name)], change);
     for (const auto& [type, tags] : directory.confined)
-      require_confinement(directory, type, kMoveFirst);
+      require_confinement(directory, before, type, kMoveFirst);
     if (directory != before) fleet.save();
     copy_directory_to_all(fleet);
   }
@@ -235,7 +240,7 @@ class Admin final : public DatabaseAdmin {
     const Directory before = directory;
     if (directory.confined.erase(type) == 0) homes_of_type(fleet, type);  // refuses a typo
     if (!tags.empty()) directory.confined[type] = tags;
-    require_confinement(directory, type, kMoveFirst);
+    require_confinement(directory, before, type, kMoveFirst);
     if (directory != before) fleet.save();
     copy_directory_to_all(fleet);
   }

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "store/databases/fleet.hpp"
+#include "store/postgresql/operation_log.hpp"
 
 namespace shardbus::store::databases {
 namespace {
@@ -87,6 +88,7 @@ void ChangeLog::start() {
   between_commits(source_.db, body + switch_triggers_sql("ENABLE") +
                                   "INSERT INTO shardbus.tracked VALUES (" +
                                   std::to_string(source_.type) + ", shardbus.now_ms() + 600000);");
+  postgresql::settle_operation_log(source_.db);
 }
 
 void ChangeLog::stop(Connection& db, std::int64_t type) {

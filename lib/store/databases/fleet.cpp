@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/hash.hpp"
+#include "store/databases/pairing.hpp"
 #include "store/databases/pools.hpp"
 #include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
@@ -23,7 +24,7 @@ constexpr const char* kToolSettings = R"(
 }  // namespace
 
 Fleet::Fleet(const DriverOptions& first) : options_(first) {
-  Link& link = *(links_[0] = connect(first, false));
+  Link& link = *(links_[0] = connect(first));
   if (postgresql::schema_version(*link.db) > 1) {
     lock_out_others(link);
     directory_ = load_directory(*link.db, cluster());
@@ -36,11 +37,11 @@ Fleet::Fleet(const DriverOptions& first) : options_(first) {
     directory_.databases.push_back({"first", first.location, link.identity});
 }
 
-std::unique_ptr<Fleet::Link> Fleet::connect(DriverOptions options, bool prepare) {
+std::unique_ptr<Fleet::Link> Fleet::connect(DriverOptions options) {
   auto link = std::make_unique<Link>(Link{std::move(options)});
   link->db = connect_tool(link->options);
   DriverOptions check = link->options;
-  check.read_only = !prepare;
+  check.read_only = true;
   link->identity = postgresql::prepare_database(*link->db, check, {});
   return link;
 }
@@ -57,14 +58,22 @@ Connection& Fleet::at(std::uint32_t number) {
   if (number >= directory_.databases.size() || directory_.databases[number].removed())
     fail(Errc::store_corrupt, "the directory lacks database " + std::to_string(number));
   const Database& database = directory_.databases[number];
-  auto link = connect(options_for(database, options_), false);
+  auto link = connect(options_for(database, options_));
   require_identity(database, link->identity);
+  PairingCheck(at(0), *link->db, database, options_).require();
   lock_out_others(*link);
   return *(links_[number] = std::move(link))->db;
 }
 
 Connection& Fleet::examine(Database& database) {
-  examined_ = connect(options_for(database, options_), true);
+  examined_ = std::make_unique<Link>(Link{options_for(database, options_)});
+  examined_->db = connect_tool(examined_->options);
+  // One that is in a directory may belong to another first database, so it is not migrated yet.
+  DriverOptions check = examined_->options;
+  check.read_only = postgresql::schema_version(*examined_->db) > 1 &&
+                    load_directory(*examined_->db, cluster()).version != 0 &&
+                    !postgresql::is_standby(*examined_->db);
+  examined_->identity = postgresql::prepare_database(*examined_->db, check, {});
   database.identity = examined_->identity;
   return *examined_->db;
 }

@@ -32,7 +32,7 @@ class Fleet {
     std::string identity{};
   };
 
-  std::unique_ptr<Link> connect(DriverOptions options, bool prepare);
+  std::unique_ptr<Link> connect(DriverOptions options);
   void lock_out_others(Link& link);
 
   DriverOptions options_;

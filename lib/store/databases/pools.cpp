@@ -1,5 +1,8 @@
 #include "store/databases/pools.hpp"
 
+#include "store/databases/pairing.hpp"
+#include "store/postgresql/hosts.hpp"
+#include "store/postgresql/schema.hpp"
 #include "store/url.hpp"
 #include "transport/threads.hpp"
 
@@ -83,11 +86,57 @@ void Pools::connect(const std::vector<Database>& databases) {
   }
 }
 
+// The first database may be down by the time that this one comes up, so its run is remembered.
+void Pools::require_pairing(const Database& database, const DriverOptions& options) {
+  const auto connect_first = [this] {
+    auto db = postgresql::Hosts(options_).connect_to_newest().connection;
+    first_run_ = postgresql::identify(*db, options_).run;
+    return db;
+  };
+  if (first_run_ == 0) connect_first();
+  const auto added = postgresql::Hosts(options).connect_to_newest().connection;
+  if (read_pairing(*added, database.identity, options_).run == first_run_) return;
+  if (postgresql::schema_version(*added) > 1)
+    PairingCheck(*connect_first(), *added, database, options_).require();
+}
+
+void Pools::advance_pairings() {
+  std::unique_lock lock(mutex_);
+  std::map<std::uint32_t, std::string> due;
+  for (std::uint32_t number = 1; number < slots_.size() && !options_.read_only; ++number) {
+    Slot& slot = slots_[number];
+    if (slot.store && slot.store->health().available && !std::exchange(slot.pairing, true))
+      due[number] = slot.identity;
+  }
+  lock.unlock();
+  for (const auto& [number, identity] : due) advance_pairing_of(number, identity);
+}
+
+void Pools::advance_pairing_of(std::uint32_t number, const std::string& identity) {
+  const auto self = shared_from_this();
+  const auto end = [self, number](const Result<bool>&) {
+    const std::lock_guard lock(self->mutex_);
+    if (number < self->slots_.size()) self->slots_[number].pairing = false;
+  };
+  const auto copy = [=](const Result<std::optional<Pairing>>& next) {
+    if (!next || !*next) return end(false);
+    const auto record = [self, identity, pairing = **next](Connection& db) {
+      record_pairing(db, identity, self->options_, pairing);
+      return true;
+    };
+    self->run<bool>(number, CallKind::prune, record, end);
+  };
+  run<std::optional<Pairing>>(
+      0, CallKind::prune,
+      [=](Connection& db) { return advance_pairing(db, identity, self->options_); }, copy);
+}
+
 void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr<History> history) {
   std::shared_ptr<SessionStore> pool;
   std::string error;
   try {
     DriverOptions options = options_for(database, options_);
+    require_pairing(database, options);
     options.history = std::move(history);
     options.identity = database.identity;
     options.lineage = first_identity_ + "/" + std::to_string(number);

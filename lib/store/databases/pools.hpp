@@ -19,6 +19,8 @@ class Pools : public std::enable_shared_from_this<Pools> {
   // Starts opening those that are not open at their URL, and closing those that were removed
   // or that a restore has replaced. Gives the open ones their pool size.
   void connect(const std::vector<Database>& databases);
+  // Shows the open ones that their first database is still this one; see pairing.hpp.
+  void advance_pairings();
   // Until each of those attempts has ended, or the limit.
   void await(milliseconds limit);
   // Ends the open calls. Not from one of their callbacks.
@@ -61,16 +63,20 @@ class Pools : public std::enable_shared_from_this<Pools> {
     std::string error = "connecting";
     bool opening = false;
     bool removed = false;
+    bool pairing = false;  // its mark is being advanced
     std::shared_ptr<History> history = std::make_shared<History>();
   };
 
   void open(std::uint32_t number, const Database& database, std::shared_ptr<History> history);
+  void require_pairing(const Database& database, const DriverOptions& options);
+  void advance_pairing_of(std::uint32_t number, const std::string& identity);
   void retire(std::uint32_t number);
   void end_retired(std::shared_ptr<SessionStore> pool);
   void log(LogLevel level, std::string_view event, std::string_view text);
 
   const DriverOptions options_;
   const std::string first_identity_;
+  std::atomic<std::uint64_t> first_run_{0};
   std::mutex log_mutex_;
   LogSink log_;  // empty once closed, as its node may be gone
   mutable std::mutex mutex_;

@@ -3,8 +3,11 @@
 #include "store/backup/share.hpp"
 #include "store/databases/pools.hpp"
 #include "store/databases/replacement.hpp"
+#include "store/databases/routed.hpp"
+#include "store/databases/settings.hpp"
 #include "store/databases/survivors.hpp"
 #include "store/postgresql/hosts.hpp"
+#include "store/postgresql/schema.hpp"
 #include "store/url.hpp"
 
 namespace shardbus::store::databases {
@@ -63,6 +66,7 @@ class Restoration {
     const Database& lost = survivors.databases().front();
     Replacement target(first_, lost.identity);
     if (lost.url != first_.location) require_lost(lost, first_);
+    survivors.require_orphaned();
     const Directory directory = survivors.rebuild_directory();
     target.prepare();
     survivors.keep_copy(directory);
@@ -114,6 +118,28 @@ Status restore_failure(const Status& error, RestoreStage stage) {
 }
 
 }  // namespace
+
+void restore_settings(const StoreOptions& target, const std::string& cluster,
+                      const Directory& saved) {
+  if (saved.databases.empty() || parse_store_url(target.url).driver != Driver::postgresql) return;
+  DriverOptions options = options_for({"first", target.url}, {});
+  options.cluster = cluster;
+  options.timeout = target.timeout;
+  const auto db = postgresql::Hosts(options).connect_to_newest().connection;
+  const std::string identity = postgresql::prepare_database(*db, options, {});
+  Directory directory = load_directory(*db, cluster);
+  if (directory.databases.empty())
+    directory.databases.push_back({"first", options.location, identity});
+  // What an operator has set on the target describes that server better.
+  Database& first = directory.databases.front();
+  DatabaseChange change;
+  if (first.tags.empty()) change.tag = saved.databases.front().tags;
+  if (first.connections == 0) change.connections = saved.databases.front().connections;
+  change_database(first, change);
+  directory.confined = saved.confined;
+  store_directory(*db, cluster, directory);
+}
+
 }  // namespace shardbus::store::databases
 
 namespace shardbus {

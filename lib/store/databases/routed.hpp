@@ -11,6 +11,15 @@ class Routing;
 // The first database, and those of its directory. Throws ResultError.
 std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& log);
 std::unique_ptr<DatabaseAdmin> make_admin(DriverOptions options);
+// Throws ResultError unless this first database may use all added ones.
+void require_pairings(const StoreOptions& first, const std::string& cluster);
+// See detach_store. Throws ResultError.
+std::string detach(const DriverOptions& options, const std::map<std::string, std::string>& urls,
+                   milliseconds lease_time);
+// Gives the target of a whole restore the confinements of `saved`, and the tags and pool size of
+// its first database. Does nothing unless it is PostgreSQL. Throws ResultError.
+void restore_settings(const StoreOptions& target, const std::string& cluster,
+                      const Directory& saved);
 
 std::shared_ptr<RememberStore> routed_remember_store(std::shared_ptr<Routing> routing);
 // Counts each shard once, in the database that has it.

@@ -130,6 +130,7 @@ void store_partition(const SharedRouting& routing, const Partition& next,
 class RoutedStore final : public Store,
                           public DatabaseSet,
                           public DeadLetterRemover,
+                          public EntityScrubber,
                           public ServerWitness {
  public:
   explicit RoutedStore(SharedRouting routing) : routing_(std::move(routing)) {}
@@ -262,6 +263,25 @@ class RoutedStore final : public Store,
                                                                 std::move(part));
     };
     in_turn<std::uint64_t>(std::move(databases), ask, then_sum(std::move(done)));
+  }
+
+  // Its own database goes first, so that a move copies nothing into one that is done.
+  void scrub(Scrub what, Done<Scrubbed> done) override {
+    const std::uint32_t own = routing_->home(what.entity);
+    HomeList databases = pools().numbers();
+    std::erase(databases, own);
+    databases.insert(databases.begin(), own);
+    const auto ask = [routing = routing_, what = std::move(what)](std::uint32_t database,
+                                                                  Done<Scrubbed> part) {
+      routing->pools().at(database)->scrub(what, std::move(part));
+    };
+    auto sum = [done = std::move(done)](const Result<std::vector<Scrubbed>>& parts) mutable {
+      if (!parts) return done(parts.error());
+      Scrubbed all{parts->front().replies};
+      for (const Scrubbed& part : *parts) all.dead_letters += part.dead_letters;
+      done(all);
+    };
+    in_turn<Scrubbed>(std::move(databases), ask, std::move(sum));
   }
 
   void summarize(Done<std::vector<TypeSummary>> done) override {

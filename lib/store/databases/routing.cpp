@@ -88,6 +88,7 @@ void Routing::maintain() {
   }
   const std::vector<std::uint64_t> owners = owners_;
   lock.unlock();
+  pools_->advance_pairings();
   const auto report = [cluster = cluster_, owners](Connection& db) {
     for (const std::uint64_t owner : owners) {
       db.query(

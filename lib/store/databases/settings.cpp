@@ -44,16 +44,22 @@ void change_database(Database& database, const DatabaseChange& change) {
   }
 }
 
-void require_confinement(const Directory& directory, const std::string& type,
-                         const std::string& remedy) {
+void require_confinement(const Directory& directory, const Directory& before,
+                         const std::string& type, const std::string& remedy) {
   std::set<std::uint32_t> used{directory.home(type, 0)};
   if (const auto homes = directory.types.find(type); homes != directory.types.end())
     used.insert(homes->second.begin(), homes->second.end());
-  if (const auto move = directory.moves.find(type); move != directory.moves.end()) {
+  const auto move = directory.moves.find(type);
+  if (move != directory.moves.end()) {
     used.insert(move->second.to);
     for (const auto& [root, from] : move->second.from) used.insert(from);
   }
   std::erase_if(used, [&](std::uint32_t number) { return directory.allows(type, number); });
+  const bool enters_first =
+      move != directory.moves.end() && move->second.to == 0 && !before.moves.contains(type);
+  if (used.contains(0) && !before.allows(type, 0) && !enters_first &&
+      before.confined.at(type) == directory.confined.at(type))
+    used.erase(0);
   if (used.empty()) return;
   std::string tags;
   for (const auto& [key, value] : directory.confined.at(type))

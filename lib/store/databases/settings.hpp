@@ -14,7 +14,8 @@ constexpr bool is_pool_size(std::uint32_t connections) {
 void check_tags(const Tags& tags);
 void change_database(Database& database, const DatabaseChange& change);
 // Covers both ends of a move on record, so neither resuming it nor rolling it back needs a check.
-void require_confinement(const Directory& directory, const std::string& type,
-                         const std::string& remedy);
+// A breach that was there `before` is let pass: a whole restore can leave one, and a move ends it.
+void require_confinement(const Directory& directory, const Directory& before,
+                         const std::string& type, const std::string& remedy);
 
 }  // namespace shardbus::store::databases

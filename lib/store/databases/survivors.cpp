@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "store/databases/pairing.hpp"
 #include "store/databases/pools.hpp"
 
 namespace shardbus::store::databases {
@@ -102,6 +103,11 @@ Survivors::Survivors(DriverOptions first, const std::vector<std::string>& urls, 
     link->second->lock_out_others();
     numbers_.insert(number);
   }
+}
+
+void Survivors::require_orphaned() {
+  for (const std::uint32_t number : numbers_)
+    require_first_lost(at(number), databases()[number], databases().front().identity, first_);
 }
 
 void Survivors::visit(const std::string& url, bool required) {

@@ -23,6 +23,8 @@ class Survivors {
   Survivors(DriverOptions first, const std::vector<std::string>& urls, bool required);
 
   [[nodiscard]] const std::vector<Database>& databases() const { return newest_.databases; }
+  // Fails if one of them works with a first database that still answers.
+  void require_orphaned();
   // A copy may be out of date, so this asks each database for its shards. The first gets the rest.
   Directory rebuild_directory();
   void keep_copy(const Directory& directory);

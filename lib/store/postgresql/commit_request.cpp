@@ -39,6 +39,10 @@ void CommitRequest::add_entity(std::int64_t type, const Fence& fence, const Enti
                  checksum_of(event), event.data});
   }
   for (const Operation& operation : write.operations) {
+    if (logs_ && OperationLogRow::takes(operation)) {
+      log_.add(part_, type, write.id, operation, options_.operation_retention);
+      continue;
+    }
     operations_.add({part_, type, write.id, operation.id, operation.fingerprint, operation.code,
                      operation.reply,
                      operation.keep_ms > 0 ? SqlValue(operation.keep_ms) : SqlValue()});
@@ -68,15 +72,15 @@ void CommitRequest::add_messages(std::int64_t type, const Fence& fence, const En
   }
 }
 
-std::vector<Outcome> CommitRequest::send(Connection& connection, const DriverOptions& options,
-                                         const Commit& commit) const {
+std::vector<Outcome> CommitRequest::send(Connection& connection, const Commit& commit) {
+  if (!log_.ids().empty()) operations_.add({{}, {}, {}, log_.ids(), {}, {}, log_.records()});
   const std::uint64_t owner = commit.shards.empty() ? 0 : commit.shards[0].fence.owner;
   if (has_changes(commit)) {
     const Rows result = connection.call(
         "CALL shardbus.commit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
         "$16, $17, $18, $19, $20, $21, NULL)",
-        {options.cluster,     commit.writer,
-         commit.number,       options.operation_retention.count(),
+        {options_.cluster,    commit.writer,
+         commit.number,       options_.operation_retention.count(),
          fences_.value(),     created_.value(),
          changed_.value(),    unchanged_.value(),
          old_events_.value(), events_.value(),

@@ -2,26 +2,30 @@
 #pragma once
 
 #include "store/postgresql/connection.hpp"
+#include "store/postgresql/operation_log.hpp"
 #include "store/postgresql/row_array.hpp"
 
 namespace shardbus::store::postgresql {
 
 class CommitRequest {
  public:
-  CommitRequest(const RowTypes& types, bool fenced_revisions)
-      : types_(types), fenced_revisions_(fenced_revisions) {}
+  // `logs`: slot ids go to the operation log.
+  CommitRequest(const RowTypes& types, const DriverOptions& options, bool fenced_revisions,
+                bool logs)
+      : types_(types), options_(options), fenced_revisions_(fenced_revisions), logs_(logs) {}
 
   void add(std::int64_t type, std::int64_t epoch, const ShardCommit& shard);
-  // `commit` is the one whose shards were added.
-  std::vector<Outcome> send(Connection& connection, const DriverOptions& options,
-                            const Commit& commit) const;
+  // `commit` is the one whose shards were added. Call it once.
+  std::vector<Outcome> send(Connection& connection, const Commit& commit);
 
  private:
   void add_entity(std::int64_t type, const Fence& fence, const EntityWrite& write);
   void add_messages(std::int64_t type, const Fence& fence, const EntityWrite& write);
 
   const RowTypes& types_;
-  bool fenced_revisions_;
+  const DriverOptions& options_;
+  bool fenced_revisions_, logs_;
+  OperationLogRow log_;
   std::size_t part_ = 0;
 
   RowArray fences_{types_, "fence"};

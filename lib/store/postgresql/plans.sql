@@ -8,7 +8,8 @@ BEGIN
     SELECT oid FROM pg_proc WHERE pronamespace = 'shardbus'::regnamespace AND prokind = 'f'
       AND proname NOT IN ('now_ms', 'announce', 'parts_of', 'summarize', 'write_one',
                           'wal_timeline', 'server_run', 'require_run', 'expiry', 'has_ended',
-                          'record_commit', 'write_view', 'view_json', 'root_of')
+                          'record_commit', 'write_view', 'view_json', 'root_of', 'log_int',
+                          'log_ids', 'log_record', 'log_lookup')
       AND NOT prosecdef  -- the triggers of a move, which may belong to another user
   LOOP
     EXECUTE format('ALTER FUNCTION %s SET plan_cache_mode = force_generic_plan SET jit = off '

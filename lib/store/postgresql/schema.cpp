@@ -50,10 +50,11 @@ void create_schema(Connection& connection, const DriverOptions& options) {
 }  // namespace
 
 void upgrade_schema(Connection& connection) {
-  for (std::uint32_t version = schema_version(connection); version < kViewsVersion; ++version) {
+  for (std::uint32_t version = schema_version(connection); version < kNewestVersion; ++version) {
     try {
       connection.script(schema_sql(version + 1));
     } catch (const ResultError&) {
+      if (connection.error_state() == "42501" && version >= kViewsVersion) return;
       if (connection.error_state() != "42P07" || schema_version(connection) == version) throw;
     }
   }

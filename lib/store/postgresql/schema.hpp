@@ -6,8 +6,11 @@
 
 namespace shardbus::store::postgresql {
 
-// The newest version of the schema, which adds views.
+// The versions of the schema that add these. Nodes need the first, and can do without the others.
 inline constexpr std::uint32_t kViewsVersion = 4;
+inline constexpr std::uint32_t kOperationLogVersion = 5;
+inline constexpr std::uint32_t kPairingsVersion = 5;
+inline constexpr std::uint32_t kNewestVersion = 5;
 
 // The SQL that leads to a version from the one before. The build makes it of this folder's files.
 const char* schema_sql(std::uint32_t version);
@@ -18,7 +21,7 @@ std::string prepare_database(Connection& connection, const DriverOptions& option
 // Closes the connection and throws unless this is still that database, and still usable.
 void verify_database(Connection& connection, const DriverOptions& options,
                      const std::string& identity);
-// Does nothing if it is current.
+// Does nothing if it is current. It stops at an optional version that the user may not install.
 void upgrade_schema(Connection& connection);
 std::uint32_t schema_version(Connection& connection);
 // Whether a restore of the cluster has begun and not finished.

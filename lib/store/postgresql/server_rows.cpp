@@ -35,12 +35,23 @@ FROM shardbus.entities e LEFT JOIN LATERAL (
   WHERE (type, id) = (e.type, e.id) AND revision > e.revision
   ORDER BY revision DESC LIMIT 1) appended ON true) entities)";
 
+constexpr const char* kAllOperationsSql = R"((
+(SELECT * FROM shardbus.operations WHERE type = $1::bigint ORDER BY id, operation) UNION ALL
+(SELECT DISTINCT ON (id, operation) * FROM shardbus.unsettled_operations(9223372036854775807) o
+ WHERE type = $1::bigint AND (SELECT true FROM shardbus.operations
+                              WHERE (type, id, operation) = (o.type, o.id, o.operation)) IS NULL
+ ORDER BY id, operation)) operations)";
+
+std::string source_of(Table table, std::uint32_t schema) {
+  if (table == Table::operations && schema >= kOperationLogVersion) return kAllOperationsSql;
+  return table == Table::entities ? kCurrentEntitiesSql : "shardbus." + shape_of(table).table;
+}
+
 // After the plain columns come the value's size, and an offset with its piece.
-std::string select_pieces_sql(const Selection& selection, bool of_ids) {
+std::string select_pieces_sql(const Selection& selection, std::uint32_t schema, bool of_ids) {
   const RowShape& shape = shape_of(selection.table);
   const std::string columns = plain_columns(selection.table);
-  const std::string table =
-      selection.table == Table::entities ? kCurrentEntitiesSql : "shardbus." + shape.table;
+  const std::string table = source_of(selection.table, schema);
   const std::string from = " FROM " + table + " WHERE type = $1::bigint" +
                            (of_ids ? kOfIdsSql : "") + " ORDER BY " + shape.key;
   if (shape.value.empty()) return "SELECT " + columns + ", NULL::int" + from;
@@ -100,9 +111,10 @@ class ServerRows final : public RowDatabase {
     };
     const std::int64_t of = type(selection.type);
     if (selection.ids && has_id(selection.table)) {
-      db_.stream(select_pieces_sql(selection, true), {of, named(*selection.ids).value()}, emit);
+      db_.stream(select_pieces_sql(selection, schema_, true), {of, named(*selection.ids).value()},
+                 emit);
     } else {
-      db_.stream(select_pieces_sql(selection, false), {of}, emit);
+      db_.stream(select_pieces_sql(selection, schema_, false), {of}, emit);
     }
   }
 

@@ -3,6 +3,7 @@
 #include "store/postgresql/commit_one.hpp"
 #include "store/postgresql/commit_request.hpp"
 #include "store/postgresql/schema.hpp"
+#include "store/postgresql/scrub.hpp"
 #include "wire/big_endian.hpp"
 
 namespace shardbus::store::postgresql {
@@ -194,6 +195,10 @@ class ServerSession final : public Session {
     return removed;
   }
 
+  Scrubbed scrub(const Scrub& what) override {
+    return scrub_entity(*db_, options_.cluster, type(what.entity.type), what);
+  }
+
   std::vector<TypeSummary> summarize() override {
     Rows rows = db_->query("SELECT * FROM shardbus.summarize($1)", {options_.cluster});
     std::vector<TypeSummary> types;
@@ -250,11 +255,12 @@ class ServerSession final : public Session {
         try_commit_one(*db_, options_, type(commit.shards[0].fence.type), commit)) {
       return {Outcome::committed};
     }
-    CommitRequest request(row_types_, fenced_revisions);
+    CommitRequest request(row_types_, options_, fenced_revisions,
+                          has_log_ && OperationLogRow::pays_for(commit));
     for (const ShardCommit& shard : commit.shards)
       request.add(type(shard.fence.type), epoch_of(shard.fence), shard);
     try {
-      return request.send(*db_, options_, commit);
+      return request.send(*db_, commit);
     } catch (const ResultError&) {
       if (!fenced_revisions || db_->error_state() != "23505") throw;
     }
@@ -313,6 +319,7 @@ class ServerSession final : public Session {
   RowTypes row_types_;
   const DriverOptions& options_;
   std::string identity_;
+  bool has_log_ = schema_version(*db_) >= kOperationLogVersion;
   std::map<std::string, std::int64_t> types_;
 };
 

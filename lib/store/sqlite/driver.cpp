@@ -197,6 +197,23 @@ class FileSession final : public Session {
     return static_cast<std::uint64_t>(removed);
   }
 
+  Scrubbed scrub(const Scrub& what) override {
+    const EntityKey& key = what.entity;
+    const std::string purged = kReplyPurged;
+    Tables tables = writing();
+    const std::int64_t replies = writer_.run(
+        "UPDATE operations SET code = ?4, reply = ?5 WHERE id = ?3 AND reply <> ?5 AND type = "
+        "(SELECT type FROM types WHERE cluster = CAST(?1 AS TEXT) AND name = CAST(?2 AS TEXT))",
+        {options_.cluster, key.type, key.id, Errc::reply_evicted, purged});
+    const std::int64_t letters = writer_.run(
+        "DELETE FROM dead_letters WHERE ?3 IN (id, to_id) AND type IN ("
+        "SELECT type FROM types WHERE cluster = CAST(?1 AS TEXT) "
+        "AND ((to_type, to_id) = (?2, ?3) OR (name, id) = (CAST(?2 AS TEXT), ?3)))",
+        {options_.cluster, key.type, key.id});
+    tables.commit();
+    return {static_cast<std::uint64_t>(replies), static_cast<std::uint64_t>(letters)};
+  }
+
   std::vector<TypeSummary> summarize() override {
     Rows rows = inspector_.query(kSummarySql, {options_.cluster, lock_.has_writer()});
     std::vector<TypeSummary> types;

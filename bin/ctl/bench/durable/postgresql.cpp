@@ -125,6 +125,9 @@ class PostgresqlBench final : public BenchDatabase {
     const std::string ours = " WHERE cluster = '" + cluster_ + "'";
     const std::string of_our_types =
         " WHERE type IN (SELECT type FROM shardbus.types" + ours + ");";
+    PlainConnection(url_).run(
+        "DO $$ BEGIN IF to_regclass('shardbus.operation_log') IS NOT NULL THEN "
+        "PERFORM shardbus.settle_operations(); END IF; END $$");
     std::string sql;
     // Leases first: that waits for any commit that a killed node left running.
     for (const char* table : {"leases", "epochs", "entities", "events", "operations"})
