@@ -42,6 +42,7 @@ def parse_arguments() -> argparse.Namespace:
                          help='"declined" is declined, and "transfer" pays through the webhook')
     commands.add_parser("order", help="print the order of a cart").add_argument("cart")
     commands.add_parser("issue", help="print its tickets (release 2)").add_argument("cart")
+    commands.add_parser("forget", help="purge its order and card token").add_argument("cart")
     command = commands.add_parser("rush", help="let many buyers compete for the seats of a show")
     command.add_argument("show")
     command.add_argument("--buyers", type=int, default=1000, help="default: %(default)s")
@@ -93,6 +94,8 @@ def run(office: BoxOffice, options: argparse.Namespace) -> int:
     elif options.command == "checkout":
         office.checkout(options.cart, options.card)
         return print_order(office.wait_for_order(options.cart))
+    elif options.command == "forget":
+        office.forget(options.cart)
     elif options.command == "rush":
         asyncio.run(rush(options.show, options.buyers))
     elif options.command == "issue":

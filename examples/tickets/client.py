@@ -63,6 +63,16 @@ class BoxOffice:
                     order = watch.next(deadline - time.monotonic())
         return order
 
+    def forget(self, cart: str) -> None:
+        """Purges the order, with its card token. After an error, call it again."""
+        status = self.order(cart).status
+        # An interrupted purge can leave an order that is "not placed" but has stored replies.
+        if status not in (Status.CONFIRMED, Status.DECLINED, Status.REFUNDED, Status.NOT_PLACED):
+            raise shardbus.Rejected("order_open", f"the status is {status.value}")
+        # The cart stays closed, because a new order with its id would get the old payment.
+        self._bus.entity("$node", "").ask(
+            "purge", {"type": "order", "id": cart}, timeout=self._timeout)
+
     def _entity(self, cls: type[Hosted], entity_id: str) -> shardbus.TypedEntity[Hosted]:
         return self._bus.entity(cls, entity_id).with_options(
             timeout=self._timeout, retry=shardbus.RetryPolicy())

@@ -1,4 +1,4 @@
-"""Runs the console block of the ticket shop's README in a shell, on ports of the test's own."""
+"""Runs the commands of the ticket shop's README in a shell, on ports of the test's own."""
 
 import contextlib
 import os
@@ -11,6 +11,10 @@ import sys
 import pytest
 from daemons import BIN, PATIENCE, SLOWER, SOURCE, environment
 from ports import free_address, free_port
+from provider import Provider
+from shop import Shop
+from tickets.payment_service import Fault
+from waiting import wait_until
 
 README = (SOURCE / "examples/tickets/README.md").read_text()
 (ON_SQLITE,) = re.findall(r"```console\n(.*?)```", README, re.S)
@@ -39,3 +43,24 @@ def test_the_commands_for_sqlite(tmp_path):
     check_transcript(ON_SQLITE.replace("127.0.0.1:8080", gateway), tmp_path,
                      SHARDBUS_LISTEN=address, SHARDBUS_NODE=address, TICKETS_GATEWAY=gateway,
                      WEB=f"{SOURCE}/examples/tickets/web")
+
+
+def test_forget_purges_only_a_finished_order(tmp_path: pathlib.Path) -> None:
+    with Provider(seed=0) as provider, Shop(f"sqlite:{tmp_path}/db", provider, tmp_path) as shop:
+        def check(*lines: str) -> None:
+            transcript = "\n".join(lines).replace("$ ", "$ python3 -m tickets ")
+            check_transcript(transcript, tmp_path, SHARDBUS_NODE=shop.alive[0].address)
+
+        shop.start("a")
+        shop.join()
+        check("$ open hamlet 2030-05-01T20:00+00:00 A:1:30")
+        shop.office.choose("ann", "hamlet", ["A1"])
+        provider.fault = lambda _: Fault.ERROR
+        shop.office.checkout("ann", "anns-card")
+        wait_until(lambda: shop.office.order("ann").card, "the order is placed")
+        check("$ forget ann", "order_open: the status is charging")
+        provider.fault = lambda _: None
+        assert shop.office.wait_for_order("ann").card == "anns-card"
+        check("$ forget ann", "$ forget ann", "$ seats hamlet", "A1 30.00 sold",
+              "$ choose ann hamlet A1", "checked_out: cart ann is closed; use a new cart")
+        assert shop.office.order("ann").card == ""
