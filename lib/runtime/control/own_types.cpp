@@ -81,20 +81,25 @@ void OwnTypes::announce() {
   hosts_ = std::move(hosts);
 }
 
-// Another host has calls that wait for a release which only this node's workers run.
-bool OwnTypes::meets_unmet_need(const HostedType& type) const {
+// Whether its workers have a version or method that those of all other hosts lack.
+bool OwnTypes::has_unique_release(const HostedType& type) const {
   std::vector<const HostedType*> others;
   for (const Member& member : roster_.set().members) {
     if (member.node.key == context_.self || contains(liveness_.dead(), member.node.key)) continue;
     if (const HostedType* const hosted = hosted_by(member, type)) others.push_back(hosted);
   }
-  for (const HostedType* const other : others) {
-    for (const auto& unmet : other->workers.unmet) {
-      const auto meets = [&](const HostedType* one) { return one->workers.declares(unmet.need); };
-      if (meets(&type) && std::ranges::none_of(others, meets)) return true;
-    }
-  }
-  return false;
+  const auto is_unmet = [&others](Need need) {
+    return std::ranges::none_of(others, [need](const HostedType* other) {
+      const std::vector<Profile>& theirs = other->workers.profiles;
+      return theirs.empty() ||
+             std::ranges::any_of(theirs, [need](const Profile& one) { return one.meets(need); });
+    });
+  };
+  if (others.empty()) return false;
+  return std::ranges::any_of(type.workers.profiles, [&](const Profile& own) {
+    const auto lacks = [&](std::uint32_t method) { return is_unmet({0, method}); };
+    return is_unmet({own.version, 0}) || (own.methods && std::ranges::any_of(*own.methods, lacks));
+  });
 }
 
 // A type that nobody else can take is announced at once: a flapping host is better than none.
@@ -102,7 +107,7 @@ bool OwnTypes::left_to_others(const HostedType& type) const {
   if (context_.config.probation == Duration::zero()) return false;
   if (roster_.joined_at() == kNever) return true;
   if (context_.now >= roster_.joined_at() + context_.config.probation) return false;
-  if (meets_unmet_need(type)) return false;
+  if (has_unique_release(type)) return false;
   return std::ranges::any_of(roster_.set().members, [&](const Member& member) {
     if (member.node.key == context_.self || contains(liveness_.dead(), member.node.key))
       return false;

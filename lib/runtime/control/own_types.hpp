@@ -36,7 +36,7 @@ class OwnTypes {
   // Null unless that member could take the type's shards.
   [[nodiscard]] const HostedType* hosted_by(const Member& member, const HostedType& type) const;
   [[nodiscard]] bool left_to_others(const HostedType& type) const;
-  [[nodiscard]] bool meets_unmet_need(const HostedType& type) const;
+  [[nodiscard]] bool has_unique_release(const HostedType& type) const;
   [[nodiscard]] std::string why_withheld(const HostedType& type) const;
 
   ControlContext& context_;
