@@ -114,8 +114,9 @@ class ServerSession final : public Session {
     } catch (const ResultError& error) {
       std::size_t writes = 0;
       for (const ShardCommit& shard : commit.shards) writes += shard.writes.size();
-      if (error.status().cause() == kCauseRowRefused && writes == 1) require_writable();
-      throw;
+      if (error.status().cause() != kCauseRowRefused || writes != 1) throw;
+      require_writable();
+      outcomes = send(commit, commit.fenced_revisions);  // the server may only just have recovered
     }
     if (has_changes(commit) && std::ranges::count(outcomes, Outcome::committed) > 0)
       acknowledge(commit.writer, commit.number);
