@@ -156,7 +156,8 @@ void Dispatcher::release(Work& work, Turn& turn, Turn* heir) {
 Work* Dispatcher::next_nested() {
   std::erase_if(nesting_, [](EntityKind* kind) { return kind->nested.awaited().empty(); });
   for (EntityKind* const kind : nesting_) {
-    if (is_below_limit(*kind) || kind->nested.all_wait_for_their_type())
+    if (is_below_limit(*kind) ||
+        (kind->nested.abandoned() == 0 && kind->nested.all_wait_for_their_type()))
       return &kind->nested.awaited().pop();
   }
   return nullptr;

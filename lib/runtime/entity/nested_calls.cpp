@@ -19,7 +19,12 @@ void NestedCalls::on_asked(std::string_view headers, std::uint64_t slot, AskTabl
 }
 
 std::shared_ptr<const void> NestedCalls::outlive(std::uint64_t turn) {
-  return running_.contains(turn) ? std::make_shared<std::shared_ptr<int>>(abandoned_) : nullptr;
+  const auto found = running_.find(turn);
+  if (found == running_.end()) return nullptr;
+  // It must not keep the place that the call which it awaits needs.
+  drop_answered(found->second);
+  if (!found->second.empty() || is_in_a_chain(turn)) return nullptr;
+  return std::make_shared<std::shared_ptr<int>>(abandoned_);
 }
 
 // A call that came back by way of another node has no slot here, but its chain names the turn.
