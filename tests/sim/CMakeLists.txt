@@ -133,6 +133,9 @@ shardbus_seeds(canary_on_probation --overload --versions --seed 653573124 --seed
 # In this one a drained worker's own tells wait until it has come to its next node.
 shardbus_seeds(worker_before_fin_ack --splits --durable --seed 678771307 --seeds 1)
 
+# In this one a node is removed as failed while it sends shards to another such node.
+shardbus_seeds(expelled_while_sending --enqueue --seed 424726380 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

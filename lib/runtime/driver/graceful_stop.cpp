@@ -134,7 +134,9 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   if (parts.standing.others_stay || !asked)
     parts.session_closer.drain(DrainScope::all, parts.standing);
   if (asked) return "the replies to open asks";
-  if (buffers_messages(parts)) return "an owner for its buffered messages";
+  // No coordinator completes the moves of a node that was removed as failed.
+  if (!parts.standing.expelled && buffers_messages(parts))
+    return "an owner for its buffered messages";
   if (!settled || !parts.sessions.closing().empty()) return "its clients and workers";
   return parts.storage && !parts.storage->closed() ? "its store" : "";
 }
@@ -188,6 +190,8 @@ Status GracefulStop::outcome(DataPlane& plane) const {
     add("shards were not handed over within the deadline; raise --leave-timeout, or the deadline "
         "of leave()");
   }
+  if (parts.standing.expelled && buffers_messages(parts))
+    add("the others removed this node as failed during its handoff; check its network");
   const MoveFaults& faults = parts.entities.faults;
   const std::uint64_t unhandled = plane.inspect().owed(asks_until_) + unroutable_tells_ +
                                   faults.lost_tells() - earlier_lost_tells_;
