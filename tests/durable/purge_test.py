@@ -104,7 +104,8 @@ def test_a_purge_leaves_nothing_and_repeats_still_do_not_run(url, active):
         assert node.ctl_json("purge", "patient", "ann") == {
             "state": False, "replies": 0, "dead_letters": 0}
         with pytest.raises(shardbus.InvalidArgument, match="nothing else"):
-            node.admin("purge", {"type": "patient", "id": "bob", "dry_run": "yes"})
+            node.client.entity("$node", "").ask(
+                "purge", {"type": "patient", "id": "bob", "dry_run": "yes"}, PATIENCE)
         assert "not durable" in node.ctl("purge", "counter", "ann").stderr
 
 

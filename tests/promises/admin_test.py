@@ -55,7 +55,8 @@ def test_a_reply_has_the_documented_keys(peer, method):
 def test_the_remaining_methods(peer):
     assert set(RESULTS) - set(QUERIES) == {"down", "load", "events", "move_faults", "deduplicates",
                                            "store_dead_letters", "store_remove_dead_letters",
-                                           "repartition", "partitions"}
+                                           "repartition", "partitions", "purge"}
+    assert peer.admin("purge", {"type": "counter"}) == error("invalid_argument")
     assert peer.admin("down", {"node": "nobody"}) == error("no_such_node")
     shard = peer.admin("where", ENTITY)["shard"]
     assert [row[:3] for row in peer.admin("load", {"type": "counter"})] == [["counter", shard, 1]]

@@ -416,7 +416,7 @@ TEST_F(BackupTest, AnyChangedMissingOrAddedByteIsRefusedBeforeTheTargetExists) {
     ASSERT_EQ(error_for(whole.substr(0, at)), Errc::store_corrupt) << at;
   }
   EXPECT_EQ(error_for(whole + "\n"), Errc::store_corrupt);
-  std::string newer = whole.substr(0, 11) + "\x03";
+  std::string newer = whole.substr(0, 11) + "\x04";
   const std::uint32_t checksum = crc32_of(newer);
   for (const int shift : {24, 16, 8, 0}) newer += static_cast<char>(checksum >> shift);
   EXPECT_EQ(error_for(newer), Errc::version_mismatch);
