@@ -33,9 +33,9 @@ def add(node, name):
 
 
 @pytest.fixture
-def production(start, several):
+def production(request, start, several):
     """Its last move has left a copy of the high shards in the second database."""
-    node = start(1, *SHORT_LEASE).first
+    node = start(1, "--lease-time", f"{getattr(request, 'param', LEASE)}s").first
     assert (node.add(LOW), node.add(HIGH)) == (1, 1)
     several.add()
     for step in (("--to", "second"), ("--drop-source",), ("--to", "first", "--shards", "128-255")):
@@ -108,6 +108,7 @@ def test_an_older_copy_of_an_unreachable_original_needs_an_acceptance(production
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("production", [LEASE, 40], indirect=True)  # the lease time in seconds
 def test_without_marks_the_leases_of_running_nodes_reveal_a_clone(production, several):
     for database in (several.first, several.second):
         sql(database, "DROP TABLE shardbus.pairings")

@@ -188,15 +188,15 @@ void PairingCheck::require() {
 }
 
 // Older nodes advance no mark. But one with leases in both databases renews them only in its own.
+// The wait ends when such a lease is renewed or has expired.
 bool PairingCheck::shares_running_node() {
-  constexpr int kLooks = 60;  // more than two renewals, at the default lease time
   const std::string& cluster = options_.cluster;
   const auto ours = lease_ends(first_, cluster, false);
   std::map<std::uint64_t, std::set<std::int64_t>> theirs;
-  for (int look = 0; look < kLooks; ++look) {
+  while (!options_.stop.stop_requested()) {
     auto running = lease_ends(added_, cluster, true);
     std::erase_if(running, [&ours](const auto& one) { return !ours.contains(one.first); });
-    if (running.empty()) break;
+    if (running.empty()) return false;
     auto now = lease_ends(first_, cluster, false);
     for (const auto& [owner, end] : running) {
       if (now[owner] > ours.at(owner) && !postgresql::is_subscriber(first_)) return true;
@@ -205,7 +205,7 @@ bool PairingCheck::shares_running_node() {
     }
     std::this_thread::sleep_for(milliseconds(100));
   }
-  return false;
+  fail(Errc::cancelled, "the check of " + database_.url + " was interrupted; try again");
 }
 
 bool PairingCheck::is_accepted() {

@@ -33,8 +33,8 @@ bool leads_to(const std::string& url, Connection& db, const DriverOptions& optio
 void require_first_lost(Connection& added, const Database& database, const std::string& identity,
                         const DriverOptions& replacement);
 
-// Decides whether this first database may use the added one. It may wait a few seconds, to see
-// whether nodes of another are at work.
+// Decides whether this first database may use the added one. It may wait a few seconds, or
+// without marks about a lease time, to see whether nodes of another are at work.
 class PairingCheck {
  public:
   PairingCheck(Connection& first, Connection& added, const Database& database,
