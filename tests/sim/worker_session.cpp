@@ -52,7 +52,7 @@ void WorkerSession::reconnect(int machine) {
 }
 
 // A worker must not wait for FIN_ACK before it connects, because its own buffered tells may need it
-// at its next node. The packages connect at once, and this model does so only if it has to.
+// at its next node. CLOSE.md allows that at once, and this model does it only if it has to.
 void WorkerSession::move_on() {
   if (confirmed_) return;
   socket_ = 0;  // it stays open until DONE
