@@ -294,6 +294,7 @@ void DurableRuntime::on_removed(EntityShard& shard, std::string_view id) {
   if (found == shard.durable->records.end()) return;
   found->second->draft.reset();
   found->second->object.reset();
+  found->second->events.reset();
   table_.may_evict(*found->second);
 }
 

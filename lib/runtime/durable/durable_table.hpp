@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "runtime/durable/draft.hpp"
+#include "runtime/durable/event_cache.hpp"
 #include "runtime/durable/patch_log.hpp"
 #include "runtime/durable/stored_history.hpp"
 #include "runtime/entity/entity_table.hpp"
@@ -74,7 +75,7 @@ struct Record : std::enable_shared_from_this<Record> {
   static constexpr std::uint32_t kNoWrite = UINT32_MAX;
 
   Record(DurableShard& of, std::string_view entity) : shard(of), id(entity) {}
-  // Events are not kept after an activation, so the next one reads them again.
+  // An activation takes the events, so the next one needs them from the cache or the store.
   [[nodiscard]] bool can_recover() const {
     const std::size_t later = stored.events.size() + (patches ? patches->unmerged() : 0);
     return !shed && stored.state.revision + later == stored.revision;
@@ -109,7 +110,8 @@ struct Record : std::enable_shared_from_this<Record> {
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
   std::unique_ptr<PatchLog> patches;
-  std::unique_ptr<std::string> view;  // as JSON; null or empty: none
+  std::unique_ptr<EventCache> events;  // from its first rollback until it is passivated
+  std::unique_ptr<std::string> view;   // as JSON; null or empty: none
 };
 
 // Each database has a commit in flight for both, so that a large state or event delays only its
@@ -205,6 +207,9 @@ class DurableTable {
   }
   StoredHistory& history(Record& record, const std::vector<std::string>& loaded = {});
   Mail& mail(Record& record);
+  void cache_events(Record& record) {
+    if (record.events == nullptr) record.events = std::make_unique<EventCache>(cached_events_);
+  }
   // Has `evict` look at the record.
   void may_evict(Record& record) { idle_.push_back(record.weak_from_this()); }
   void evict();
@@ -272,7 +277,7 @@ class DurableTable {
   Outputs& outputs_;
   Tracer& tracer_;
   const std::size_t large_bytes_;
-  Usage outbox_, enqueued_, hashes_;
+  Usage outbox_, enqueued_, hashes_, cached_events_;
   std::deque<NextCommit> commits_{1};  // by database
   std::deque<DurableShard> shards_;
   std::vector<std::weak_ptr<Record>> idle_;

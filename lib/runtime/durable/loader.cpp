@@ -30,6 +30,9 @@ store::EntityKey key_of(const Record& record) {
 bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
   const bool recovers = work.cell->phase() == core::Phase::inactive ||
                         parts_.entities.activations.reloads().is_due(work, letter);
+  // A load in flight must find the revision unchanged.
+  if (recovers && record.events && !record.loading && !record.can_recover())
+    record.events->complete(record.stored);
   if (!record.loaded || (recovers && !record.can_recover())) {
     if (record.committed_revision == record.stored.revision) load(record);  // or after the commit
     return false;
@@ -171,6 +174,7 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
                               "another writer changed entity " + record.id);
   }
   record.stored = {stored.revision, std::move(stored.state), std::move(stored.events)};
+  if (record.events) record.events->assign(record.stored.events);
   record.committed_revision = stored.revision;
   record.shed = false;
   wake(record);

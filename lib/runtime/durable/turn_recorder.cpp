@@ -202,6 +202,7 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
 
 void TurnRecorder::replace_object(Record& record, Turn& turn) {
   if (!std::exchange(record.spoiled, true)) context_.count(Count::rollbacks);
+  if (turn.durable->stores_events) parts_.table.cache_events(record);
   parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::failed);
 }
 
@@ -287,6 +288,7 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
     usage.add(0, sizeof(store::Event) + event.size());
     parts_.table.note_value(record.shard, event.size());
     write.events.push_back({++write.revision, changes.version, std::move(event)});
+    if (record.events) record.events->add(write.events.back());
   }
   if (changes.erase) changes.state = nullptr;
   record.version = changes.erase ? 0 : changes.version;
@@ -294,6 +296,7 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
     ++write.revision;
   record.stored.revision = write.revision;
   if (!changes.state) return;
+  if (record.events) record.events->clear();
   if (write.state && write.state->data) usage.remove(0, write.state->data->size());
   const std::size_t bytes = *changes.state ? (*changes.state)->size() : 0;
   usage.add(0, bytes);

@@ -62,6 +62,23 @@ TEST_P(Durable, RollsBackAHandlerThatThrowsOrRejects) {
   EXPECT_EQ(get(), 2);
 }
 
+TEST_P(Durable, FurtherRollbacksDoNotWaitForTheStore) {
+  auto first = start(sum(), "add", 1);
+  auto thrown = start(sum(), "add", -1);
+  EXPECT_EQ(sum().ask<int>("add", 1).value(), 2);
+  control_.hold();
+  std::vector<std::future<Result<int>>> totals;
+  for (int i = 0; i < 10; ++i) {
+    thrown = start(sum(), "add", -50);
+    totals.push_back(start(sum(), "add", 1));
+  }
+  EXPECT_TRUE(eventually([] { return additions == 23; }));
+  control_.release();
+  for (int total = 2; auto& reply : totals) EXPECT_EQ(reply.get().value(), ++total);
+  restart();
+  EXPECT_EQ(get(), 12);
+}
+
 TEST_P(Durable, ChangesBeyondALimitSetNoTimerAndDoNotHideAnAsk) {
   for (const bool asks : {false, true}) {
     script = [asks](Sum&, Context& context) -> Reply {
