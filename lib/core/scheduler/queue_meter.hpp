@@ -58,7 +58,9 @@ struct WithinQueue {
   // The pace may still rise, so this waits for the ask's last moments. `notice`: the time that a
   // later refusal would need to reach the caller.
   [[nodiscard]] bool is_hopeless(Duration notice) const {
-    return waited > left && left < notice + waited / 32 && (refusing || expected_wait > 2 * left);
+    const bool too_far_back = expected_wait > 2 * left;
+    const Duration last_moments = waited / (refusing && too_far_back ? 8 : 32);
+    return waited > left && left < notice + last_moments && (refusing || too_far_back);
   }
 
   Duration waited{}, left{}, expected_wait{};

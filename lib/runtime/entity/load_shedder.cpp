@@ -8,10 +8,14 @@ namespace {
 
 constexpr Duration kWayBack = milliseconds(25);  // and the wait among the calls sent ahead
 
-// Reentrant and coalesced calls do not wait for all that is queued before them.
-bool may_shed(const wire::Message& message, const LetterTraits& traits) {
-  return message.kind == wire::Kind::ask && !traits.outbox && !traits.coalesce &&
+bool may_refuse(const wire::Message& message, const LetterTraits& traits) {
+  return message.kind == wire::Kind::ask && !traits.outbox &&
          traits.access != MethodAccess::reentrant && !message.method.starts_with('$');
+}
+
+// A coalesced read need not wait for all that is queued before it.
+bool may_shed(const wire::Message& message, const LetterTraits& traits) {
+  return may_refuse(message, traits) && !traits.coalesce;
 }
 
 // Whether it lacks something other than capacity.
@@ -152,14 +156,18 @@ Letters LoadShedder::take_hopeless(Work& work, Duration delay) {
   const Duration pace = work.meter->pace();
   const bool refusing = work.meter->is_refusing(now);
   Duration wait{};
+  bool behind_write = false;
   return work.mailbox.take_if([&](const Letter& letter) {
     if (letter.expired(now)) return false;
     const bool hopeless =
-        may_shed(letter.message(), letter.traits) && letter.kept.deadline() != kNever &&
+        may_refuse(letter.message(), letter.traits) && (behind_write || !letter.traits.coalesce) &&
+        letter.kept.deadline() != kNever &&
         core::WithinQueue{now - letter.queued, letter.kept.deadline() - now, wait, refusing}
             .is_hopeless(kWayBack + delay + pause);
-    if (!hopeless) wait += pace;
-    return hopeless;
+    if (hopeless) return true;
+    wait += pace;
+    behind_write |= letter.traits.access == MethodAccess::exclusive;
+    return false;
   });
 }
 

@@ -61,6 +61,8 @@ class SchedulingTest : public PlaneTest {
     hello.lifecycle = hello.calls = hello.workers = hello.slots = true;
     hello.process.slots = {slots};
     hello.behaviours["job"] = {std::move(options), 1000, {{"read", MethodAccess::read_only}}};
+    hello.behaviours["job"].methods.push_back(
+        {.name = "shared", .access = MethodAccess::read_only, .coalesce = true});
     send(hello);
     pass(node_, [&] { node_.own("job"); });
   }
@@ -246,6 +248,18 @@ TEST_F(SchedulingTest, ABurstIsAcceptedByAnEntityThatIsBusyButKeepsUp) {
     wait(400ms);
   }
   for (int i = 0; i < 200; ++i) ASSERT_EQ(ask("a").times, 0);
+}
+
+TEST_F(SchedulingTest, ACoalescedReadBehindABacklogIsRefusedBeforeItsDeadline) {
+  attach(1);
+  for (int i = 0; i < 200; ++i) tell("a", "");
+  Outcome& read = outcomes_.emplace_back();
+  pass(node_, [&] { node_.ask({"job", "a", "shared", ""}, 5s, read); });
+  while (read.times == 0) {
+    wait(100ms);
+    finish(100ms);
+  }
+  EXPECT_EQ(read.error, Errc::overloaded);
 }
 
 using RemoteReaderTest = TwoPlanesTest;
