@@ -139,8 +139,9 @@ void WorkerRouter::wait(Work& work, Need need, Work::Hints::Waits what,
       type.releases.is_deploying(context_.now)
           ? context_.now
           : workers_.assigned(*work.shard)->attached + placement::ReleaseBook::kGrace;
-  const bool expected =
-      need.method != 0 || type.releases.expects(std::max(context_.now, outlasts), need);
+  // The workers of a leaving node are not announced until they reach their next one.
+  const bool expected = need.method != 0 || entities_.watchdog.peer_leaves() ||
+                        type.releases.expects(std::max(context_.now, outlasts), need);
   bool first = true;  // what follows a missing method can run once that has ended
   Letters late = work.mailbox.take_if([&](const Letter& letter) {
     const Time deadline = letter.kept.deadline();

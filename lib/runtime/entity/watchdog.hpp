@@ -33,6 +33,7 @@ class Watchdog {
   void begin_leave() { leaving_ = true; }
   // While another member leaves, its workers may be about to attach here.
   void set_peer_leaves(bool leaves) { peer_leaves_ = leaves; }
+  [[nodiscard]] bool peer_leaves() const { return peer_leaves_; }
 
  private:
   void skip_late_asks(Work& work);
