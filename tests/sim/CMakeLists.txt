@@ -121,6 +121,15 @@ shardbus_seeds(expelled_leavers --rollbacks --seed 896914148 --seeds 1)
 shardbus_seeds(move_awaits_many_asks --seed 484019347 --seeds 1)
 shardbus_seeds(worker_awaits_many_asks --downing lease-majority --seed 727078942 --seeds 1)
 
+# In this one the moving shard's handler waits behind backlogs that themselves call that shard.
+shardbus_seeds(move_awaits_its_callers --splits --seed 361947598 --seeds 1)
+
+# In this one a new owner's route for a watched entity still leads through a link that loses frames.
+shardbus_seeds(watch_after_move --watches --seed 521295255 --seeds 1)
+
+# In this one a new node gets a shard while the only newer worker changes nodes.
+shardbus_seeds(canary_changes_nodes --refusals --enqueue --versions --seed 556717667 --seeds 1)
+
 # In this one a worker still runs the handler of a discarded activation, under max_concurrency.
 shardbus_seeds(discarded_handler_counts --refusals --seed 5550040 --seeds 1)
 

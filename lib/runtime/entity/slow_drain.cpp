@@ -76,4 +76,25 @@ void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers&
   }
 }
 
+void serve_needed(EntityTable& table, EntityShard& shard) {
+  for (const auto& [id, hooks] : shard.progress.woken_by) {
+    const Cell* const cell = shard.cells.find(id);
+    // Only probes can end a cycle of hooks.
+    if (!hooks.empty() || cell == nullptr || cell->work == nullptr) continue;
+    Work& work = *cell->work;
+    if (!work.turns.empty()) continue;
+    const Letter* last = nullptr;
+    for (const Letter& letter : work.mailbox) {
+      if (letter.traits.chained) last = &letter;
+    }
+    if (last == nullptr) continue;
+    for (Letter* at = work.mailbox.front(); at != last->next; at = at->next) {
+      at->progress.admitted |=
+          at->traits.chained || (at->message().flags & wire::kFlagFromEntity) != 0;
+      EntityTable::note(work, *at);
+    }
+    table.schedule(work);
+  }
+}
+
 }  // namespace shardbus::runtime

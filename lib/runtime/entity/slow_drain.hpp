@@ -1,4 +1,4 @@
-// Keeps a shard's other entities serving while a graceful stop waits for a long handler.
+// Keeps a shard's other entities serving while its drain waits for a long handler.
 #pragma once
 
 #include <set>
@@ -24,6 +24,10 @@ struct LongHandlers {
 // with all that follow them. Each entity is saved again as soon as it is idle.
 void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers& handlers,
                      Time long_ago);
+
+// For a drain that a long handler holds up: the entities that it has needed once take further calls
+// from entities without a probe. Probing for each would slow the very backlog that it waits behind.
+void serve_needed(EntityTable& table, EntityShard& shard);
 
 // For a shard whose last host is leaving: lets the messages run that have been waiting for it, and
 // would otherwise be lost. The background work of a durable type waits for the next host instead.

@@ -35,6 +35,11 @@ void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::M
          message);
 }
 
+[[gnu::noinline]] void Regions::deliver_unordered(Type& type, ShardId id,
+                                                  const wire::Message& message, Time deadline) {
+  entities_.admission.deliver(entities_of(type, id), context_.self().value, message, deadline);
+}
+
 [[gnu::noinline]] void Regions::divert(core::Region::Verdict verdict, Type& type, ShardId id,
                                        core::Parked parked, const wire::Message& message) {
   Shard& shard = type.shards[id.value];
@@ -151,10 +156,12 @@ void Regions::serve_slow_drains() {
     const bool owned =
         shard->mode == EntityShard::Mode::moving || shard->mode == EntityShard::Mode::rehosting;
     shard->progress.waiting = false;
-    if (!owned || !deadlines.is_patient_stop(*shard)) continue;
-    const bool tied = shard->backend->awaits_its_worker(*shard);
+    if (!owned) continue;
     LongHandlers own;
-    if (!tied) own.add(*shard, long_ago);
+    own.add(*shard, long_ago);
+    if (own.hold_up) serve_needed(entities_.table, *shard);
+    if (!deadlines.is_patient_stop(*shard)) continue;
+    const bool tied = shard->backend->awaits_its_worker(*shard);
     const LongHandlers& handlers = tied ? by_worker[shard->backend->worker_of(*shard)] : own;
     shard->progress.waiting = tied || handlers.hold_up;
     if (!handlers.hold_up) continue;

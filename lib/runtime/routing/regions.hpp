@@ -47,6 +47,9 @@ class Regions {
   }
   void arrive(Type& type, ShardId id, std::uint64_t sender, const wire::Message& message,
               Time deadline);
+  // A message of this node for a region that serves. It bears no generation, which would make the
+  // region refuse the node's earlier messages that are still on their way.
+  void deliver_unordered(Type& type, ShardId id, const wire::Message& message, Time deadline);
   // Whether the entities could queue a message that arrived now.
   [[nodiscard]] bool has_room(const Shard& shard, const wire::Message& message) const {
     return shard.entities == nullptr || !shard.region.owns() || shard.region.stopping() ||

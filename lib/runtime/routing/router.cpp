@@ -78,6 +78,20 @@ void Router::submit_ask(wire::Message& message, Time deadline, const ClientAsk& 
   if (slot != 0) route_ask(message, slot, deadline, client);
 }
 
+std::uint64_t Router::submit_local_ask(wire::Message& message, Time deadline,
+                                       ReplyCallback&& done) {
+  Type* const type = shards_.find_type(message.type);
+  const auto id = type == nullptr ? std::nullopt : type->info->find_shard(message.id);
+  if (!id || !type->shards[id->value].region.serves())
+    return submit_ask(message, deadline, std::move(done));
+  const std::uint64_t slot = asks_.open_for(std::move(done), deadline, false);
+  if (slot == 0) return slot;
+  asks_.slots().at(slot).target = context_.self();
+  message.correlation = {{}, context_.self(), slot};
+  regions_.deliver_unordered(*type, *id, message, deadline);
+  return slot;
+}
+
 void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline,
                        std::uint64_t client) {
   message.correlation = {{}, context_.self(), slot};

@@ -60,6 +60,9 @@ class Router final : public LocalSender {
   std::uint64_t submit_ask(wire::Message& message, Time deadline, ReplyCallback&& done);
   void submit_ask(wire::Message& message, Time deadline, const ClientAsk& ask,
                   std::uint64_t client);
+  // For an entity whose shard is here. The node's route may still lead through a former owner, and
+  // the ask has no order with the messages that take it.
+  std::uint64_t submit_local_ask(wire::Message& message, Time deadline, ReplyCallback&& done);
 
   // A smart client is a sender of its own. `not_here`: its message has to be proxied.
   enum class Direct : std::uint8_t { taken, not_here };

@@ -70,11 +70,14 @@ void FeedTable::send(Entry& entry, std::uint64_t read, const Outgoing& ask, mill
     if (!alive || alive->ending || !alive->feed.is_open(read)) return;
     reply.ok() ? done(*alive, reply) : end(*alive, reply.status());
   };
-  const std::uint64_t slot =
-      router_.submit_ask(message, context_.recent() + timeout, std::move(on_reply));
+  const Time deadline = context_.recent() + timeout;
+  const bool asks_owner = ask.method == wire::kWatch;
+  const std::uint64_t slot = asks_owner
+                                 ? router_.submit_ask(message, deadline, std::move(on_reply))
+                                 : router_.submit_local_ask(message, deadline, std::move(on_reply));
   if (Asks::Ask* const open = asks_.slots().find(slot)) {
     open->origin.background = true;
-    open->origin.admin = ask.method == wire::kWatch;
+    open->origin.admin = asks_owner;
   }
 }
 
