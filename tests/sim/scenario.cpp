@@ -377,10 +377,20 @@ class Scenario {
       if (unfinished.empty()) unfinished = world_.unsettled();
       if (unfinished.empty()) return true;
       if (world_.now() < end) continue;
-      unsettled_ = unfinished;
+      unsettled_ = unfinished + outcome_with_more_time();
       break;
     }
     return false;
+  }
+
+  // The seed has failed either way. This tells a slow backlog from one that is stuck.
+  std::string outcome_with_more_time() {
+    const Time limit = world_.now();
+    while (world_.now() < limit + 2 * kBankDrains && world_.run_for(1s)) {
+      if (bank_->unfinished().empty() && world_.unsettled().empty())
+        return "; it drained " + to_text(world_.now() - limit) + " after the limit";
+    }
+    return "; " + world_.broken().value_or("it is stuck");
   }
 
   ScenarioResult finish(std::uint64_t faults) {
