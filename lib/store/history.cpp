@@ -120,7 +120,9 @@ bool History::acknowledge(std::uint64_t run, std::uint64_t writer, std::uint64_t
   }
   Acknowledged& last = acknowledged_[writer];
   last = {std::max(last.number, number), renewals_, now_ms};
-  last_writer_ = writer;
+  auto* const place = std::find(recent_writers_.begin(), recent_writers_.end() - 1, writer);
+  std::shift_right(recent_writers_.begin(), place + 1, 1);
+  recent_writers_.front() = writer;
   return true;
 }
 
@@ -142,15 +144,20 @@ Timeline History::timeline(std::int64_t now_ms) const {
   return {0, timeline_, witness_, last->second.number};
 }
 
-ServerMark History::mark(bool reached, std::int64_t now_ms) const {
+std::vector<ServerMark> History::marks(bool reached, std::int64_t now_ms) const {
   const std::lock_guard lock(mutex_);
-  ServerMark own{0, admitted_.system, admitted_.run >> 11U, reached};
-  const auto last = acknowledged_.find(last_writer_);
-  if (!reached && last != acknowledged_.end() && last->second.time_ms >= now_ms - kSharedMs) {
-    own.writer = last_writer_;
-    own.commit = last->second.number;
+  const ServerMark server{0, admitted_.system, admitted_.run >> 11U, reached};
+  std::vector<ServerMark> all;
+  for (const std::uint64_t writer : recent_writers_) {
+    const auto last = acknowledged_.find(writer);
+    if (reached || last == acknowledged_.end() || last->second.time_ms < now_ms - kSharedMs)
+      continue;
+    ServerMark& mark = all.emplace_back(server);
+    mark.writer = writer;
+    mark.commit = last->second.number;
   }
-  return own;
+  if (all.empty()) all.push_back(server);
+  return all;
 }
 
 std::uint64_t History::rollbacks() const {

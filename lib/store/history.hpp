@@ -1,6 +1,7 @@
 // What a store remembers of its database, to tell a failover from a return to older data.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -67,8 +68,9 @@ class History {
   // With the commit that was last found missing, or else the last renewal. Its database is 0.
   [[nodiscard]] Timeline timeline(std::int64_t now_ms) const;
   [[nodiscard]] std::uint64_t rollbacks() const;
-  // Of the server that was admitted last. Its database is 0.
-  [[nodiscard]] ServerMark mark(bool reached, std::int64_t now_ms) const;
+  // Of the server that was admitted last, with database 0. Unless it is reached, there is one for
+  // each recent writer: the write that was confirmed last need not be the last in the server's log.
+  [[nodiscard]] std::vector<ServerMark> marks(bool reached, std::int64_t now_ms) const;
 
  private:
   struct Acknowledged {
@@ -87,8 +89,8 @@ class History {
   std::uint64_t witness_ = renewer_;  // the writer that `timeline` names
   mutable std::mutex mutex_;
   std::map<std::uint64_t, Acknowledged> acknowledged_;  // by writer
-  std::uint64_t last_writer_ = 0;
-  Server admitted_;  // as it was then
+  std::array<std::uint64_t, 3> recent_writers_{};       // renewals and two lanes, latest first
+  Server admitted_;                                     // as it was then
   std::vector<ServerMark> others_;
   std::uint64_t run_ = 0, timeline_ = 0, required_ = 0, renewals_ = 0, rollbacks_ = 0;
 };

@@ -108,9 +108,9 @@ class PooledStore final : public SessionStore, public ServerWitness {
 
   [[nodiscard]] std::vector<ServerMark> own_servers() const override {
     if (!history_) return {};
-    ServerMark own = history_->mark(pool_.health().available, unix_now_ms());
-    own.database = database_;
-    return {own};
+    std::vector<ServerMark> own = history_->marks(pool_.health().available, unix_now_ms());
+    for (ServerMark& mark : own) mark.database = database_;
+    return own;
   }
 
   void set_other_servers(const std::vector<ServerMark>& marks) override {

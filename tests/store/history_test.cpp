@@ -97,7 +97,7 @@ TEST_F(OtherSystems, WaitForTheMembersAndTheirLastWrites) {
   history.set_others({{.system = 1, .writer = 4, .commit = 8, .proof = ServerMark::Proof::passed}});
   EXPECT_EQ(meet_copy(1, 5, 7), commits_missing);
   EXPECT_EQ(meet_copy(1, 5, 8), successor);
-  EXPECT_EQ(history.mark(false, 100).commit, 5);
+  EXPECT_EQ(history.marks(false, 100).at(0).commit, 5);
 }
 
 TEST_F(OtherSystems, MayLackCommitsIfAnOperatorHasAcceptedThem) {

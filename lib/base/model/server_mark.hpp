@@ -9,7 +9,7 @@ namespace shardbus {
 
 // The server that a node uses for one database. All numbers have 53 bits.
 struct ServerMark {
-  static constexpr std::size_t kPerNodeMax = 64;
+  static constexpr std::size_t kPerNodeMax = 192;  // three writers for each of 64 databases
   // Whether the node has shown that it shares the members' server. The wire has these numbers.
   enum class Proof : std::uint8_t { pending = 0, passed = 1, failed = 2 };
 
@@ -17,7 +17,8 @@ struct ServerMark {
   std::uint64_t system = 0;    // the same for a server and its physical copies; 0: unknown
   std::uint64_t run = 0;       // differs between any two servers, and after each restart
   bool reached = false;
-  // The node's last acknowledged write, while it does not reach the server. Both may be 0.
+  // The last acknowledged write of one of the node's writers, while it does not reach the server.
+  // Both may be 0.
   std::uint64_t writer = 0, commit = 0;
   Proof proof = Proof::pending;
   friend bool operator==(const ServerMark&, const ServerMark&) = default;

@@ -1,0 +1,117 @@
+// Seeded simulations of a blue/green switch, with the real History of each node.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <deque>
+
+#include "base/random.hpp"
+#include "store/history.hpp"
+
+namespace shardbus::store::switchover_test {
+namespace {
+
+constexpr std::size_t kNodes = 3;
+constexpr std::uint64_t kWritersPerNode = 3;  // the renewals, and two lanes of commits
+
+struct Write {
+  std::uint64_t writer = 0, number = 0;
+};
+
+struct Member {
+  explicit Member(std::uint64_t renewer) : history(renewer) {}
+
+  History history;
+  bool reaches_blue = true;
+  bool on_green = false;
+  std::map<std::uint64_t, std::uint64_t> unconfirmed;  // by writer
+  std::array<std::vector<ServerMark>, kNodes> heard;
+};
+
+// Green is a logical replica of blue. Replication, confirmations and gossip are all late, and each
+// node loses blue at a time of its own.
+class Switchover {
+ public:
+  Switchover(std::uint64_t seed, bool gossips) : random_(seed), gossips_(gossips) {
+    for (std::uint64_t i = 0; i < kNodes; ++i)
+      members_.emplace_back(1 + i * kWritersPerNode).history.admit(blue_);
+    for (Member& member : members_) {
+      for (std::size_t from = 0; from < kNodes; ++from) hear(member, from);
+    }
+  }
+
+  // Empty if all nodes reach green, and it never lacks a confirmed write while one uses it.
+  std::string run() {
+    const double replication = 0.002 * static_cast<double>(1U << random_.below(6));
+    for (int steps = 0; steps < 500'000; ++steps) {
+      step(members_[random_.below(kNodes)]);
+      if (random_.chance(replication) && !unreplicated_.empty()) {
+        green_.commits[unreplicated_.front().writer] = unreplicated_.front().number;
+        unreplicated_.pop_front();
+      }
+      if (std::ranges::none_of(members_, &Member::on_green)) continue;
+      for (const auto& [writer, number] : confirmed_) {
+        if (green_.commits[writer] < number) return "green lacks a confirmed write";
+      }
+      if (std::ranges::all_of(members_, &Member::on_green)) return {};
+    }
+    return "a node never reaches green";
+  }
+
+ private:
+  void step(Member& member) {
+    if (random_.chance(0.2)) return hear(member, random_.below(kNodes));
+    if (!member.reaches_blue) return try_green(member);
+    member.reaches_blue = !random_.chance(0.05);
+    const std::uint64_t renewer = member.history.renewer();
+    const std::uint64_t writer = renewer + random_.below(kWritersPerNode);
+    if (const auto open = member.unconfirmed.extract(writer)) {
+      if (member.history.acknowledge(blue_.run, writer, open.mapped(), 0))
+        confirmed_[writer] = open.mapped();
+      return;
+    }
+    std::uint64_t& number = blue_.commits[writer];
+    number = writer == renewer ? member.history.next_renewal() : number + 1;
+    member.unconfirmed[writer] = number;
+    unreplicated_.push_back({writer, number});
+  }
+
+  void hear(Member& member, std::size_t from) {
+    const Member& other = members_[from];
+    if (&other == &member || !gossips_) return;
+    member.heard[from] = other.history.marks(other.reaches_blue || other.on_green, 0);
+    std::vector<ServerMark> all;
+    for (const auto& marks : member.heard) all.insert(all.end(), marks.begin(), marks.end());
+    for (ServerMark& mark : all) mark.proof = ServerMark::Proof::passed;
+    member.history.set_others(std::move(all));
+  }
+
+  void try_green(Member& member) {
+    const History::Verdict verdict = member.history.admit(green_);
+    if (verdict == History::Verdict::successor) green_.timeline += 1U << 20U;
+    member.on_green = verdict < History::Verdict::former_primary;
+  }
+
+  Random random_;
+  bool gossips_;
+  History::Server blue_{.run = 1U << 12U, .timeline = 1, .system = 1};
+  History::Server green_{.run = 2U << 12U, .timeline = 1, .system = 2};
+  std::deque<Member> members_;
+  std::deque<Write> unreplicated_;
+  std::map<std::uint64_t, std::uint64_t> confirmed_;
+};
+
+TEST(Switchover, NoNodeUsesGreenBeforeItHasEveryConfirmedWrite) {
+  for (std::uint64_t seed = 1; seed <= 1000; ++seed)
+    ASSERT_EQ(Switchover(seed, true).run(), "") << "seed " << seed;
+}
+
+TEST(Switchover, WritesAreLostIfEachNodeJudgesAlone) {
+  int losses = 0;
+  for (std::uint64_t seed = 1; seed <= 20; ++seed)
+    losses += Switchover(seed, false).run() == "green lacks a confirmed write" ? 1 : 0;
+  EXPECT_GT(losses, 0);
+}
+
+}  // namespace
+}  // namespace shardbus::store::switchover_test
