@@ -92,12 +92,11 @@ bool RetriedAsk::after_attempt(const ReplyView& reply, Time now) {
     failure_ = {failure_.code(), "an attempt may have had its effect, and its repeat failed with " +
                                      reply.status().message()};
   }
+  if (info.may_have_happened && reply.error != Errc::rejected) slot_.discard();
   if (info.retry == Retry::no || ++attempts_ == policy_.max_attempts) return false;
   if (reply.error == Errc::no_such_type && message_.type == wire::kEnqueue) return false;
-  if (info.may_have_happened && !std::exchange(uncertain_, true)) {
-    slot_.discard();
+  if (info.may_have_happened && !std::exchange(uncertain_, true))
     message_.headers = wire::with_repeat(message_.headers);
-  }
   return begin(Step::backoff, now);
 }
 

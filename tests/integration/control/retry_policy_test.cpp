@@ -52,6 +52,17 @@ TEST(RetryPolicy, EachCallHasOneIdAndBacksOff) {
   EXPECT_THAT(via->backoffs.at(2), testing::AllOf(testing::Ge(150ms), testing::Le(300ms)));
 }
 
+TEST(RetryPolicy, ASlotEndsWithAnUncertainLastAttempt) {
+  for (const Errc error : {Errc::timeout, Errc::cancelled, Errc::overloaded, Errc::rejected}) {
+    const auto via = failing({error});
+    EXPECT_EQ(outcome(via, {.max_attempts = 1}), error);
+    EXPECT_EQ(outcome(via), Errc::ok);
+    const bool reused = via->operations[1].starts_with(via->operations[0].substr(0, 16));
+    EXPECT_EQ(reused, error == Errc::overloaded || error == Errc::rejected)
+        << Status(error).message();
+  }
+}
+
 TEST(RetryPolicy, AGivenIdIsKeptInEitherOrder) {
   const auto via = failing({Errc::timeout});
   const EntityRef entity(via, "total", "x");
