@@ -24,14 +24,21 @@ class CallQueue {
     }
     bytes_ += call->bytes();
     calls_.push_back(std::move(call));
+    if (idle_.empty()) return;
+    const auto last = std::move(idle_.back());
+    idle_.pop_back();
     lock.unlock();
-    changed_.notify_one();
+    last->notify_one();
   }
 
   // Blocks. Null once the queue is closed and empty.
   std::shared_ptr<Call> pop() {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return closed_ || !calls_.empty(); });
+    while (!closed_ && calls_.empty()) {
+      const auto own = idle_.emplace_back(std::make_shared<std::condition_variable>());
+      own->wait(lock);
+      std::erase(idle_, own);
+    }
     if (calls_.empty()) return nullptr;
     auto call = std::move(calls_.front());
     calls_.pop_front();
@@ -42,7 +49,7 @@ class CallQueue {
   void close() {
     const std::lock_guard lock(mutex_);
     closed_ = true;
-    changed_.notify_all();
+    for (const auto& one : idle_) one->notify_one();
   }
 
   [[nodiscard]] std::size_t size() const {
@@ -52,7 +59,8 @@ class CallQueue {
 
  private:
   mutable std::mutex mutex_;
-  std::condition_variable changed_;
+  // The thread that came last is woken first, because its caches are warm.
+  std::vector<std::shared_ptr<std::condition_variable>> idle_;
   std::deque<std::shared_ptr<Call>> calls_;
   std::size_t bytes_ = 0;
   bool closed_ = false;
