@@ -9,6 +9,7 @@ from dataclasses import dataclass
 import pytest
 import shardbus
 from cluster import PATIENT, Cluster
+from shardbus.worker.turn_delivery import TurnDelivery
 from waiting import wait_until
 
 PATIENCE = 60
@@ -63,6 +64,35 @@ def test_a_message_from_a_deactivated_entity_waits_for_its_hooks_commit(tmp_path
                 sink.ask("note", "probe", PATIENCE)
             assert "closed" not in notes
         wait_until(lambda: "closed" in notes, "the message follows the commit")
+
+
+def test_the_worker_hears_that_its_hooks_commit_has_failed(tmp_path, monkeypatch):
+    """It could otherwise send that activation's messages through its next node."""
+    cancels, path = queue.SimpleQueue(), tmp_path / "store.db"
+    monkeypatch.setattr(TurnDelivery, "cancel", lambda _, cancel: cancels.put(cancel))
+
+    @shardbus.host("shop", shards=1, persistence="state")
+    class Shop:
+        state: Door
+
+        def open(self):
+            self.state.closed = False
+
+        @shardbus.on_deactivate
+        def close(self, reason):
+            database.execute("BEGIN IMMEDIATE")
+            self.state.closed = True
+
+    with Cluster("--store", f"sqlite:{path}", "--store-timeout=1s", *PATIENT) as cluster:
+        node = cluster.add("a")
+        cluster.worker(node, [Shop])
+        cluster.wait(types=["shop"])
+        shop = node.client.entity("shop", "x")
+        shop.ask("open", timeout=PATIENCE)
+        with contextlib.closing(sqlite3.connect(path, PATIENCE, isolation_level=None,
+                                                check_same_thread=False)) as database:
+            shop.tell("$passivate")
+            assert cancels.get(timeout=PATIENCE).discard
 
 
 @pytest.mark.full
