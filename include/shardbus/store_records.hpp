@@ -171,6 +171,8 @@ struct Commit {
   // Each expected revision was read or written under its fence. A store may then check an append
   // by the revisions of its events alone.
   bool fenced_revisions = false;
+  // A member is older than 0.4.0, so the store should write only what that member can read.
+  bool older_readers = false;
 };
 
 enum class Outcome : std::uint8_t {

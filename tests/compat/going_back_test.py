@@ -18,6 +18,11 @@ def test_an_older_broker_recognises_the_repeats_of_logged_calls():
         cluster.wait_settled()
         assert server.sql("SELECT max(version) FROM shardbus.migrations") == [["5"]]
         server.sql(KEEP_LOG)
+        old.ctl_json("drain", "old")
+        beside_old = SlotCalls([f"d{number}" for number in range(900)])
+        assert beside_old.send(new.address, 0) == beside_old.send(old.address, 0, repeat=True)
+        assert server.sql("SELECT count(*) FROM shardbus.operation_log") == [["0"]]
+        old.ctl_json("uncordon", "old")
         assert new.ctl("purge", "counter", "c0").returncode != 0
         assert old.stop() == 0
         assert calls.send(new.address, 0, repeat=True) == replies

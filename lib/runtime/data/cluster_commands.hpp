@@ -22,6 +22,7 @@ class ClusterCommands {
   void set_standing(Standing standing) { parts_.standing = standing; }
   void set_peer_leaves(bool leaves) { parts_.entities.watchdog.set_peer_leaves(leaves); }
   void set_fingerprints(FingerprintBy by) { parts_.context.fingerprints = by; }
+  void set_older_readers(bool any) { parts_.context.older_readers = any; }
   void set_queue_support(QueueSupport support) {
     parts_.queues.set_support(support);
     parts_.context.has_member_before_0_4 = support == QueueSupport::older_member;

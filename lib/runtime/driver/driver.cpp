@@ -126,6 +126,7 @@ void Driver::step(Time now) {
   sync_members();
   sync_leavers();
   sync_fingerprints();
+  sync_older_readers();
   sync_queue_support();
   sync_side(now);
   sync_lease();
@@ -275,6 +276,13 @@ void Driver::sync_fingerprints() {
   port_.run([by_bytes](DataPlane& plane) {
     plane.cluster().set_fingerprints(by_bytes ? FingerprintBy::bytes : FingerprintBy::value);
   });
+}
+
+void Driver::sync_older_readers() {
+  if (std::ranges::count(config_.traits.features, kServersFeature) == 0) return;
+  const bool any = control_->member_lacks(kServersFeature);
+  if (std::exchange(synced_.older_readers, any) == any) return;
+  port_.run([any](DataPlane& plane) { plane.cluster().set_older_readers(any); });
 }
 
 void Driver::sync_queue_support() {

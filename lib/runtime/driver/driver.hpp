@@ -79,6 +79,7 @@ class Driver {
     Stamp agreed;
     ClusterSide side;
     bool by_bytes = false;
+    bool older_readers = false;
     QueueSupport queues = QueueSupport::unknown;
     Time side_due{};
     Time busy_due{};
@@ -102,6 +103,7 @@ class Driver {
   void sync_servers(Time now);
   void sync_members();
   void sync_fingerprints();
+  void sync_older_readers();
   void sync_queue_support();
   void sync_side(Time now);
   void sync_lease();

@@ -26,6 +26,7 @@ void Committer::gather() {
   // A store recognises only a writer's last commit, so each lane is a writer.
   store::Commit commit{
       context_.self().value ^ static_cast<std::uint64_t>(lane_), ++numbers_, {}, true};
+  commit.older_readers = context_.older_readers;
   resending_.empty() ? take_new(commit) : take_part(commit);
   if (!batches_.empty()) commit_ = std::make_shared<store::Commit>(std::move(commit));
   began_ = context_.now;

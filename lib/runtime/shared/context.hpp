@@ -241,6 +241,7 @@ struct DataContext {
   bool long_mailbox = false;  // a message was queued beyond mailbox_messages; see PressureGauge
   std::array<std::uint64_t, static_cast<std::size_t>(Count::count_of_counts)> counts{};
   FingerprintBy fingerprints = FingerprintBy::value;  // `bytes` while a member needs that
+  bool older_readers = false;                         // see store::Commit
   Marks rare;
   NodeMeters meters;
 

@@ -257,7 +257,7 @@ class ServerSession final : public Session {
       return {Outcome::committed};
     }
     CommitRequest request(row_types_, options_, fenced_revisions,
-                          has_log_ && OperationLogRow::pays_for(commit));
+                          has_log_ && !commit.older_readers && OperationLogRow::pays_for(commit));
     for (const ShardCommit& shard : commit.shards)
       request.add(type(shard.fence.type), epoch_of(shard.fence), shard);
     try {
