@@ -2,6 +2,8 @@
 
 #include <bit>
 
+#include "runtime/entity/slow_drain.hpp"
+
 namespace shardbus::runtime {
 
 namespace {
@@ -163,6 +165,7 @@ void CallCycles::let_through(Work& work, std::uint64_t ask, wire::CallChain hook
   }
   for (Letter* at = work.mailbox.front(); at != wanted; at = at->next) admit_earlier(*at);
   wanted->progress.admitted = true;
+  note_needed(*work.shard, *wanted);
   EntityTable::note(work, *wanted);
   table_.schedule(work);
 }

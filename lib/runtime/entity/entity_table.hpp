@@ -148,11 +148,12 @@ struct DrainProgress {
   std::uint32_t extensions = 0;
   // For entities that were called during the drain: the deactivation hooks that led to that.
   std::map<std::string, wire::CallChain, std::less<>> woken_by{};
-  Time examined{};        // for long handlers
-  Time handler_seen{};    // when that last found one
-  bool waiting = false;   // for a handler that a graceful stop lets finish
-  bool overdue = false;   // one has outlasted handoff_timeout
-  std::string put_off{};  // why the move has to wait; empty: it need not
+  std::vector<std::uint64_t> needed_calls{};  // see note_needed
+  Time examined{};                            // for long handlers
+  Time handler_seen{};                        // when that last found one
+  bool waiting = false;                       // for a handler that a graceful stop lets finish
+  bool overdue = false;                       // one has outlasted handoff_timeout
+  std::string put_off{};                      // why the move has to wait; empty: it need not
 };
 
 // How long a move that can wait holds up a shard for a handler.

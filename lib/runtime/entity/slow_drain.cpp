@@ -1,5 +1,8 @@
 #include "runtime/entity/slow_drain.hpp"
 
+#include "base/quick_hash.hpp"
+#include "wire/headers.hpp"
+
 namespace shardbus::runtime {
 namespace {
 
@@ -7,6 +10,31 @@ const Turn* long_turn_of(const Work* work, Time long_ago) {
   if (work == nullptr || work->turns.empty()) return nullptr;
   const Turn& turn = *work->turns.front();
   return turn.kind == Turn::Kind::invoke && turn.since <= long_ago ? &turn : nullptr;
+}
+
+// The same for all asks from one entity to one method of another.
+std::uint64_t hash_of_call(const Letter& ask) {
+  const wire::Message& message = ask.message();
+  const wire::CallChain chain = wire::parse_chain(wire::parse_headers(message.headers).chain);
+  const std::uint64_t callee = quick_hash(message.method, quick_hash(message.id, 0));
+  return chain.empty() ? callee
+                       : quick_hash(chain.back().id, quick_hash(chain.back().type, callee));
+}
+
+// The first such ask, after the messages from entities that it must not overtake. Empty if those
+// are many, since running them could delay the drain.
+std::vector<Letter*> up_to_needed_call(const Work& work) {
+  constexpr std::size_t kLettersMax = 16;
+  const std::vector<std::uint64_t>& needed = work.shard->progress.needed_calls;
+  std::vector<Letter*> letters;
+  for (Letter& letter : work.mailbox) {
+    if (!letter.traits.chained && (letter.message().flags & wire::kFlagFromEntity) == 0) continue;
+    letters.push_back(&letter);
+    if (letter.traits.chained && std::ranges::count(needed, hash_of_call(letter)) > 0)
+      return letters;
+    if (letters.size() == kLettersMax) break;
+  }
+  return {};
 }
 
 }  // namespace
@@ -76,24 +104,24 @@ void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers&
   }
 }
 
+void note_needed(EntityShard& shard, const Letter& ask) {
+  constexpr std::size_t kCallsMax = 256;
+  std::vector<std::uint64_t>& needed = shard.progress.needed_calls;
+  const std::uint64_t call = hash_of_call(ask);
+  if (needed.size() < kCallsMax && std::ranges::count(needed, call) == 0) needed.push_back(call);
+}
+
 void serve_needed(EntityTable& table, EntityShard& shard) {
   for (const auto& [id, hooks] : shard.progress.woken_by) {
     const Cell* const cell = shard.cells.find(id);
+    Work* const work = cell == nullptr ? nullptr : cell->work;
     // Only probes can end a cycle of hooks.
-    if (!hooks.empty() || cell == nullptr || cell->work == nullptr) continue;
-    Work& work = *cell->work;
-    if (!work.turns.empty()) continue;
-    const Letter* last = nullptr;
-    for (const Letter& letter : work.mailbox) {
-      if (letter.traits.chained) last = &letter;
+    if (!hooks.empty() || work == nullptr || !work->turns.empty()) continue;
+    for (Letter* const letter : up_to_needed_call(*work)) {
+      letter->progress.admitted = true;
+      EntityTable::note(*work, *letter);
+      table.schedule(*work);
     }
-    if (last == nullptr) continue;
-    for (Letter* at = work.mailbox.front(); at != last->next; at = at->next) {
-      at->progress.admitted |=
-          at->traits.chained || (at->message().flags & wire::kFlagFromEntity) != 0;
-      EntityTable::note(work, *at);
-    }
-    table.schedule(work);
   }
 }
 

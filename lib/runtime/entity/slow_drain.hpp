@@ -25,8 +25,10 @@ struct LongHandlers {
 void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers& handlers,
                      Time long_ago);
 
-// For a drain that a long handler holds up: the entities that it has needed once take further calls
-// from entities without a probe. Probing for each would slow the very backlog that it waits behind.
+// A probe has shown that the drain waits for this ask.
+void note_needed(EntityShard& shard, const Letter& ask);
+// For a drain that a long handler holds up: lets a caller repeat such an ask without a probe, one
+// at a time. Probing for each would slow the very backlog that the handler waits behind.
 void serve_needed(EntityTable& table, EntityShard& shard);
 
 // For a shard whose last host is leaving: lets the messages run that have been waiting for it, and

@@ -159,8 +159,9 @@ void Regions::serve_slow_drains() {
     if (!owned) continue;
     LongHandlers own;
     own.add(*shard, long_ago);
-    if (own.hold_up) serve_needed(entities_.table, *shard);
-    if (!deadlines.is_patient_stop(*shard)) continue;
+    const bool patient = deadlines.is_patient_stop(*shard);
+    if (own.hold_up && (patient || !deadlines.forced())) serve_needed(entities_.table, *shard);
+    if (!patient) continue;
     const bool tied = shard->backend->awaits_its_worker(*shard);
     const LongHandlers& handlers = tied ? by_worker[shard->backend->worker_of(*shard)] : own;
     shard->progress.waiting = tied || handlers.hold_up;
