@@ -49,8 +49,10 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 		}
 		switch {
 		case !again && uncertain != nil && !err.Code.MayHaveHappened():
-			return nil, fail(ErrUnknownOutcome, "an attempt may have taken effect (%v), and "+
+			unknown := fail(ErrUnknownOutcome, "an attempt may have taken effect (%v), and "+
 				"retrying ended with %v", uncertain, err).because(ctx.Err())
+			unknown.Cause = err.Cause
+			return nil, unknown
 		case !again:
 			return nil, err
 		case err.Code.MayHaveHappened():

@@ -91,6 +91,7 @@ bool RetriedAsk::after_attempt(const ReplyView& reply, Time now) {
   } else if (info.retry == Retry::no) {
     failure_ = {failure_.code(), "an attempt may have had its effect, and its repeat failed with " +
                                      reply.status().message()};
+    if (!reply.cause().empty()) failure_ = failure_.with_cause(reply.cause());
   }
   if (info.may_have_happened && reply.error != Errc::rejected) slot_.discard();
   if (info.retry == Retry::no || ++attempts_ == policy_.max_attempts) return false;

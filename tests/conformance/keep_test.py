@@ -1,6 +1,8 @@
 """`$keep` and slot ids, which let a node forget an operation id that a retry policy generated."""
 
+import contextlib
 import math
+import sqlite3
 import time
 
 import pytest
@@ -122,3 +124,23 @@ def test_a_stored_tell_uses_no_slot(tapped):
     entity.ask(ADD, do="enqueue", retry=True)
     [headers] = client.headers_for(entity)
     assert headers["op"][:4] != SLOT_PREFIX
+
+
+@pytest.mark.parametrize("package", [name for name in LANGUAGES if not embeds_node(name)])
+def test_an_uncertain_call_keeps_the_cause_that_ended_its_retries(runners, package, tmp_path):
+    path, runner = tmp_path / "store.db", runners[package]
+    with Stage(runners, "--store", f"sqlite:{path}") as stage, Tap(stage.node) as client:
+        with contextlib.closing(sqlite3.connect(path, PATIENCE)) as store:
+            store.execute("CREATE TRIGGER never BEFORE INSERT ON operations "
+                          "BEGIN SELECT RAISE(ABORT, 'no'); END")
+        stage.host(package, "r")
+        runner.call("connect", client="r", **client.place)
+        entity = Entity(runner, "r", "r_state", unique())
+        ask = entity.start(step("wait", entity.id), ADD, retry=True, timeout_ms=TIMEOUT_MS)
+        entity.expect("waiting")
+        client.cut()
+        wait_until(lambda: len(client.headers_for(entity)) > 1, "the ask is repeated")
+        runner.call("open", name=entity.id)
+        result = ask.result(PATIENCE)
+        runner.call("close", client="r")
+    assert (result["error"], result.get("cause")) == ("unknown_outcome", "row_refused")

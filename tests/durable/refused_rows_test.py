@@ -35,6 +35,9 @@ class Show:
         self.state.cities.append(city)
         return len(self.state.cities)
 
+    async def linger(self):
+        await asyncio.sleep(0.5)
+
     def plan(self, cities):
         for city in cities:
             self.ctx.entity("show", self.ctx.id).tell("visit", city)
@@ -92,6 +95,16 @@ def test_only_the_refused_calls_fail(node, count):
         assert error.cause == "row_refused"
         assert shows[number].ask("visit", "Rome", PATIENCE) == 1
     assert "store.failed" not in node.log()
+
+
+def test_a_call_that_is_running_at_the_refusal_gets_its_cause(node):
+    show = node.client.entity("show", "x")
+
+    def error_of_the_second():
+        show.ask_future("visit", HUGE, PATIENCE)
+        return show.ask_future("linger", timeout=PATIENCE).exception()
+
+    assert wait_until(error_of_the_second, "it has begun before the refusal").cause == "row_refused"
 
 
 def test_retries_find_the_culprit_among_the_calls_of_one_entity(node):

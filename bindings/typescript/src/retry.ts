@@ -87,8 +87,9 @@ export async function retrying(attempt: Attempt, first: Message, given: RetryPol
         && !(error instanceof ClosedError);
       if (!transient || number >= policy.maxAttempts || elapsed() + pause >= timeoutMs) {
         if (!uncertain || error.mayHaveHappened) throw error;
-        throw new ShardbusError("unknown_outcome", `an attempt may have taken effect `
+        const unknown = new ShardbusError("unknown_outcome", `an attempt may have taken effect `
           + `(${uncertain.message}), and retrying ended with ${error.message}`, { cause: error });
+        throw Object.assign(unknown, { causeCode: error.causeCode });
       }
       await within(new Promise(() => undefined), pause, signal, () => undefined);
     }

@@ -319,6 +319,9 @@ void Turns::refuse_copies(Work& work, const Letter& suspect) {
 void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why,
                     HostFate host) {
   work.wakes.clear();
+  if (work.turns.empty()) return;
+  Status error(Errc::unknown_outcome, std::string(why));
+  if (host == HostFate::rolled_back) error = error.with_cause(kCauseRowRefused);
   Permit permit;  // the turns of a run share one
   while (!work.turns.empty()) {
     const std::shared_ptr<Turn> turn = work.turns.front();
@@ -341,9 +344,9 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
         parts_.calls.suspect(*call);
         refuse_copies(work, letter);
       } else if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
-        parts_.calls.fail(*call, Errc::unknown_outcome, why);
+        parts_.calls.fail(*call, ReplyView::of(error));
       } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {
-        parts_.calls.answer(caller, {Errc::unknown_outcome, why, {}});
+        parts_.calls.answer(caller, ReplyView::of(error));
       }
     }
   }

@@ -41,7 +41,8 @@ function failure(error: unknown): object {
     const { code, number, mayHaveHappened } = error;
     const rejection = error instanceof Rejected
       && { reason: error.reason, details: Buffer.from(pack(error.details)).toString("hex") };
-    return { error: code, code: number, may_have_happened: mayHaveHappened, text, ...rejection };
+    return { error: code, code: number, may_have_happened: mayHaveHappened, text, ...rejection,
+      ...error.causeCode === null ? {} : { cause: error.causeCode } };
   }
   return { error: error instanceof DOMException ? "cancelled" : "runner", text };
 }

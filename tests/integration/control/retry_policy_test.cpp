@@ -22,7 +22,8 @@ struct Scripted final : Messenger {
     }
     operations.emplace_back(wire::parse_headers(message.headers).operation.value_or(""));
     if (operations.size() > errors.size()) return std::string("\x07");
-    return Status(errors[operations.size() - 1]);
+    const Status error(errors[operations.size() - 1]);
+    return error.code() == Errc::invalid_argument ? error.with_cause(kCauseRowRefused) : error;
   }
   void ask(const Outgoing&, milliseconds, ReplyCallback) override { FAIL(); }
   Status tell(const Outgoing&) override { return {}; }
@@ -80,6 +81,13 @@ TEST(RetryPolicy, TheFinalErrorNeverDeniesAPossibleEffect) {
   EXPECT_EQ(outcome(failing({Errc::timeout, Errc::stopped})), Errc::timeout);
   EXPECT_EQ(outcome(failing({Errc::busy}), {.backoff = 1h, .backoff_max = 1h}), Errc::busy);
   EXPECT_EQ(outcome(failing({}), {.backoff = 0ms}), Errc::invalid_argument);
+}
+
+TEST(RetryPolicy, TheFinalErrorKeepsTheCauseThatEndedTheRetries) {
+  const EntityRef entity(failing({Errc::timeout, Errc::invalid_argument}), "total", "x");
+  const Status error = entity.with_retry().ask<void>("add").error();
+  EXPECT_EQ(error.code(), Errc::timeout);
+  EXPECT_EQ(error.cause(), kCauseRowRefused);
 }
 
 TEST(RetryPolicy, WithOldNodesOnlyCertainFailuresAreRepeated) {

@@ -172,6 +172,8 @@ class RetriedAsk:
     def _give_up(self, error: ShardbusError) -> None:
         """The last error must not claim that nothing happened if an earlier attempt may have."""
         if self._uncertain is not None and not error.may_have_happened:
+            cause = error.cause
             error = UnknownOutcome(f"an attempt may have taken effect ({self._uncertain}), and "
                                    f"retrying ended with {error}")
+            error.cause = cause
         self._done(None, error)

@@ -81,8 +81,14 @@ final class RetriedAsk {
 
   // The last error must not claim that nothing happened if an earlier attempt may have.
   private void giveUp(ShardbusException error) {
-    ask.done().accept(null, uncertain == null || error.code().mayHaveHappened() ? error
-        : new ShardbusException(ErrorCode.UNKNOWN_OUTCOME, "an attempt may have taken effect ("
-            + uncertain.getMessage() + "), and retrying ended with " + error.getMessage(), error));
+    ShardbusException last = error;
+    if (uncertain != null && !error.code().mayHaveHappened()) {
+      String text = "an attempt may have taken effect (" + uncertain.getMessage()
+          + "), and retrying ended with " + error.getMessage();
+      last = new ShardbusException(ErrorCode.UNKNOWN_OUTCOME.number(), text, null,
+          error.causeCode().orElse(null));
+      last.initCause(error);
+    }
+    ask.done().accept(null, last);
   }
 }
