@@ -82,7 +82,7 @@ std::uint64_t Router::submit_local_ask(wire::Message& message, Time deadline,
                                        ReplyCallback&& done) {
   Type* const type = shards_.find_type(message.type);
   const auto id = type == nullptr ? std::nullopt : type->info->find_shard(message.id);
-  if (!id || !type->shards[id->value].region.serves())
+  if (!id || !type->shards[id->value].region.serves() || context_.has_older_member())
     return submit_ask(message, deadline, std::move(done));
   const std::uint64_t slot = asks_.open_for(std::move(done), deadline, false);
   if (slot == 0) return slot;
