@@ -3,7 +3,9 @@
 
 #include <condition_variable>
 #include <deque>
+#include <memory>
 #include <mutex>
+#include <vector>
 
 #include "store/session_store.hpp"
 

@@ -110,7 +110,7 @@ struct Record : std::enable_shared_from_this<Record> {
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
   std::unique_ptr<PatchLog> patches;
-  std::unique_ptr<EventCache> events;  // from its first rollback until it is passivated
+  std::unique_ptr<EventCache> events;  // from a rollback until its cell is removed
   std::unique_ptr<std::string> view;   // as JSON; null or empty: none
 };
 

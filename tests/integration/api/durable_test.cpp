@@ -63,15 +63,24 @@ TEST_P(Durable, RollsBackAHandlerThatThrowsOrRejects) {
 }
 
 TEST_P(Durable, FurtherRollbacksDoNotWaitForTheStore) {
-  auto first = start(sum(), "add", 1);
-  auto thrown = start(sum(), "add", -1);
-  EXPECT_EQ(sum().ask<int>("add", 1).value(), 2);
-  control_.hold();
+  std::atomic<int> reached{0}, opened{0};
+  script = [&](Sum&, Context& context) -> Reply {
+    for (const int gate = ++reached; opened < gate;) co_await context.sleep(1ms);
+    co_return 0;
+  };
+  start(sum(), "run");
+  for (const int amount : {1, -1, 1}) start(sum(), "add", amount);
+  start(sum(), "run");
   std::vector<std::future<Result<int>>> totals;
   for (int i = 0; i < 10; ++i) {
-    thrown = start(sum(), "add", -50);
+    start(sum(), "add", -50);
     totals.push_back(start(sum(), "add", 1));
   }
+  plain();  // all of them are queued now
+  opened = 1;
+  EXPECT_TRUE(eventually([&] { return reached == 2; }));
+  control_.hold();
+  opened = 2;
   EXPECT_TRUE(eventually([] { return additions == 23; }));
   control_.release();
   for (int total = 2; auto& reply : totals) EXPECT_EQ(reply.get().value(), ++total);
