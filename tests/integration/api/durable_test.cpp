@@ -389,13 +389,14 @@ TEST_P(Durable, KeepsALargeStateThroughAChangeOfPersistence) {
     for (int i = 0; i < 4; ++i) context.emit(1);
     co_return size;
   };
-  sum().ask<int>("run").value();
-  sum().ask<int>("add", 1).value();
+  // Under a sanitizer, one call on this state can outlast the default timeout.
+  start(sum(), "run").get().value();
+  start(sum(), "add", 1).get().value();
   options_.persistence =
       options_.persistence == Persistence::state ? Persistence::events : Persistence::state;
   restart();
-  EXPECT_EQ(sum().ask<int>("run").value(), 100'000);
-  EXPECT_EQ(get(), 9);
+  EXPECT_EQ(start(sum(), "run").get().value(), 100'000);
+  EXPECT_EQ(start(sum(), "get").get().value(), 9);
 }
 
 TEST_P(Durable, AHandlerMayBlockForLongerThanTheLease) {
