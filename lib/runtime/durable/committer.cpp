@@ -105,6 +105,7 @@ std::unique_ptr<Batch> Committer::take(DurableShard& shard) {
   }
   for (const auto& record : shard.open->records) record.lock()->write = Record::kNoWrite;
   shard.open->release = shard.releasing;
+  shard.last_writes = shard.open->writes.size();
   return std::move(shard.open);
 }
 

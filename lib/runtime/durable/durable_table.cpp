@@ -113,9 +113,11 @@ store::EntityWrite& DurableTable::write(Record& record, std::size_t bytes) {
     record.write = static_cast<std::uint32_t>(open.writes.size());
     ++record.uncommitted;
     record.shard.entities.output.queue.on_write(open.barrier);
-    constexpr std::size_t kUsualWrites = 3;
-    open.writes.reserve(kUsualWrites);
-    open.records.reserve(kUsualWrites);
+    if (open.writes.empty()) {  // growing would move every write
+      const auto expected = std::clamp<std::size_t>(record.shard.last_writes, 3, 256);
+      open.writes.reserve(expected);
+      open.records.reserve(expected);
+    }
     store::EntityWrite& added = open.writes.emplace_back();
     added.id = record.id;
     added.expected_revision = added.revision = record.stored.revision;

@@ -180,6 +180,7 @@ struct DurableShard {
   std::map<std::string, std::vector<Changes::Reply>> late_replies;
   std::map<std::string, std::vector<Send>, std::less<>> late_sends;  // likewise until then
   std::unique_ptr<Batch> open;
+  std::size_t last_writes = 0;  // of the batch before it
   Batch* sent = nullptr;
   std::unique_ptr<Batch> bounced;  // `sent`, until it can go to the shard's new database
 };
