@@ -1,7 +1,8 @@
 file(GLOB remember_sources CONFIGURE_DEPENDS remember_*.cpp)
 shardbus_module(store SOURCES checksum.cpp history.cpp memory_database.cpp memory_store.cpp open.cpp
                 pooled_store.cpp session_pool.cpp session_store.cpp sql_rows.cpp url.cpp
-                row_shapes.cpp rows_open.cpp ${remember_sources} DEPS ${SHARDBUS_ZLIB_TARGET})
+                row_shapes.cpp rows_open.cpp switchover_vote.cpp ${remember_sources}
+                DEPS ${SHARDBUS_ZLIB_TARGET})
 foreach(library IN ITEMS ZLIB SQLITE POSTGRESQL)
   if(SHARDBUS_${library}_TARGET)
     target_compile_definitions(shardbus_store PRIVATE SHARDBUS_WITH_${library})

@@ -45,17 +45,27 @@ bool History::is_copy(const Server& server) const {
   return is_other_system(server);
 }
 
+// A newcomer on this node's server may pass its proof at any moment, and then commit there.
+std::vector<ServerMark> History::voters() const {
+  std::vector<ServerMark> all = others_;
+  std::erase_if(all, [run = own_mark(false).run](const ServerMark& one) {
+    const bool cannot_vote = one.system == 0 && !one.reached;
+    return cannot_vote || (one.proof != ServerMark::Proof::passed && one.run != run);
+  });
+  return all;
+}
+
 History::Verdict History::judge_contents(const Server& server) {
-  for (const ServerMark& other : others_) {
-    if (other.proof != ServerMark::Proof::passed) continue;
+  const std::vector<ServerMark> members = voters();
+  for (const ServerMark& other : members) {
     if (other.reached && other.system != server.system) return Verdict::former_in_use;
-    if (last_commit(server, other.writer) < other.commit) return Verdict::commits_missing;
   }
   const auto is_missing = [&](const auto& one) { return lacks(server, one.first, one.second); };
   if (std::ranges::any_of(acknowledged_, is_missing) || !server.includes(admitted_))
     return Verdict::commits_missing;
   run_ = 0;  // A commit that the former server confirms from now on would be missing.
-  return Verdict::successor;
+  if (!members.empty()) vote_.cast(server.system);
+  return vote_.is_unanimous(server.system, members) ? Verdict::successor : Verdict::former_in_use;
 }
 
 History::Verdict History::admit(const Server& server) {
@@ -66,6 +76,8 @@ History::Verdict History::admit(const Server& server) {
     const Verdict verdict = judge_contents(server);
     if (verdict != Verdict::successor || acceptance_of(server.timeline) == acceptance_of(timeline_))
       return verdict;
+  } else if (vote_.successor() != 0 && acceptance_of(server.timeline) <= acceptance_of(timeline_)) {
+    return Verdict::voted_away;
   }
   if (server.timeline < std::max(timeline_, required_)) return Verdict::former_primary;
   bool lost_commits = false;
@@ -79,6 +91,7 @@ History::Verdict History::admit(const Server& server) {
   }
   run_ = server.run;
   admitted_ = server;
+  vote_.finish();
   witness_ = renewer_;
   const std::uint64_t before = std::exchange(timeline_, server.timeline);
   if (before == 0 || before == timeline_) return Verdict::intact;
@@ -98,15 +111,16 @@ void History::require(const Timeline& seen, std::int64_t now_ms) {
   run_ = 0;  // The server is examined again.
 }
 
-void History::set_others(std::vector<ServerMark> marks) {
+void History::set_others(std::vector<ServerMark> marks, bool reached) {
   const std::lock_guard lock(mutex_);
   // A newcomer's word decides nothing, but it may have found a new primary among this node's hosts.
   for (const ServerMark& mark : marks) {
-    if (mark.proof != ServerMark::Proof::passed && mark.run != admitted_.run >> 11U &&
+    if (mark.proof != ServerMark::Proof::passed && mark.run != own_mark(reached).run &&
         std::ranges::count(others_, mark.run, &ServerMark::run) == 0)
       run_ = 0;
   }
   others_ = std::move(marks);
+  vote_.hear(own_mark(reached), voters());
 }
 
 bool History::acknowledge(std::uint64_t run, std::uint64_t writer, std::uint64_t number,
@@ -120,9 +134,6 @@ bool History::acknowledge(std::uint64_t run, std::uint64_t writer, std::uint64_t
   }
   Acknowledged& last = acknowledged_[writer];
   last = {std::max(last.number, number), renewals_, now_ms};
-  auto* const place = std::find(recent_writers_.begin(), recent_writers_.end() - 1, writer);
-  std::shift_right(recent_writers_.begin(), place + 1, 1);
-  recent_writers_.front() = writer;
   return true;
 }
 
@@ -144,20 +155,17 @@ Timeline History::timeline(std::int64_t now_ms) const {
   return {0, timeline_, witness_, last->second.number};
 }
 
-std::vector<ServerMark> History::marks(bool reached, std::int64_t now_ms) const {
+ServerMark History::own_mark(bool reached) const {
+  return {.system = admitted_.system,
+          .run = admitted_.run >> 11U,
+          .reached = reached && vote_.successor() == 0,
+          .successor = vote_.successor(),
+          .round = vote_.round()};
+}
+
+ServerMark History::mark(bool reached) const {
   const std::lock_guard lock(mutex_);
-  const ServerMark server{0, admitted_.system, admitted_.run >> 11U, reached};
-  std::vector<ServerMark> all;
-  for (const std::uint64_t writer : recent_writers_) {
-    const auto last = acknowledged_.find(writer);
-    if (reached || last == acknowledged_.end() || last->second.time_ms < now_ms - kSharedMs)
-      continue;
-    ServerMark& mark = all.emplace_back(server);
-    mark.writer = writer;
-    mark.commit = last->second.number;
-  }
-  if (all.empty()) all.push_back(server);
-  return all;
+  return own_mark(reached);
 }
 
 std::uint64_t History::rollbacks() const {

@@ -1,13 +1,12 @@
 // What a store remembers of its database, to tell a failover from a return to older data.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <mutex>
 
-#include "base/model/server_mark.hpp"
 #include "shardbus/store_records.hpp"
+#include "store/switchover_vote.hpp"
 
 namespace shardbus::store {
 
@@ -39,7 +38,8 @@ class History {
     rolled_back,
     former_primary,  // this and the rest are not admitted
     commits_missing,
-    former_in_use,  // it is of another system, and a member still uses the former
+    former_in_use,  // it is of another system, and not all members have voted for it
+    voted_away,     // this node has voted for another system
     successor,      // it is of another system, and is admitted once it has a later acceptance
   };
 
@@ -56,8 +56,8 @@ class History {
   [[nodiscard]] bool is_copy(const Server& server) const;
   // What another store of the cluster has got from `timeline`.
   void require(const Timeline& seen, std::int64_t now_ms);
-  // See ServerWitness. All are of this database.
-  void set_others(std::vector<ServerMark> marks);
+  // See ServerWitness. All are of this database. `reached`: this node's own server answers.
+  void set_others(std::vector<ServerMark> marks, bool reached);
   // False if the run has been replaced meanwhile; the commit must then not be reported as done.
   [[nodiscard]] bool acknowledge(std::uint64_t run, std::uint64_t writer, std::uint64_t number,
                                  std::int64_t now_ms);
@@ -68,9 +68,8 @@ class History {
   // With the commit that was last found missing, or else the last renewal. Its database is 0.
   [[nodiscard]] Timeline timeline(std::int64_t now_ms) const;
   [[nodiscard]] std::uint64_t rollbacks() const;
-  // Of the server that was admitted last, with database 0. Unless it is reached, there is one for
-  // each recent writer: the write that was confirmed last need not be the last in the server's log.
-  [[nodiscard]] std::vector<ServerMark> marks(bool reached, std::int64_t now_ms) const;
+  // Of the server that was admitted last, with database 0.
+  [[nodiscard]] ServerMark mark(bool reached) const;
 
  private:
   struct Acknowledged {
@@ -83,15 +82,17 @@ class History {
   [[nodiscard]] bool lacks(const Server& server, std::uint64_t writer,
                            const Acknowledged& last) const;
   [[nodiscard]] bool is_other_system(const Server& server) const;
+  [[nodiscard]] ServerMark own_mark(bool reached) const;
+  [[nodiscard]] std::vector<ServerMark> voters() const;
   Verdict judge_contents(const Server& server);
 
   const std::uint64_t renewer_;
   std::uint64_t witness_ = renewer_;  // the writer that `timeline` names
   mutable std::mutex mutex_;
   std::map<std::uint64_t, Acknowledged> acknowledged_;  // by writer
-  std::array<std::uint64_t, 3> recent_writers_{};       // renewals and two lanes, latest first
   Server admitted_;                                     // as it was then
   std::vector<ServerMark> others_;
+  SwitchoverVote vote_;
   std::uint64_t run_ = 0, timeline_ = 0, required_ = 0, renewals_ = 0, rollbacks_ = 0;
 };
 

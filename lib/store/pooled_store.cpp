@@ -108,16 +108,16 @@ class PooledStore final : public SessionStore, public ServerWitness {
 
   [[nodiscard]] std::vector<ServerMark> own_servers() const override {
     if (!history_) return {};
-    std::vector<ServerMark> own = history_->marks(pool_.health().available, unix_now_ms());
-    for (ServerMark& mark : own) mark.database = database_;
-    return own;
+    ServerMark own = history_->mark(pool_.health().available);
+    own.database = database_;
+    return {own};
   }
 
   void set_other_servers(const std::vector<ServerMark>& marks) override {
     if (!history_) return;
     std::vector<ServerMark> here = marks;
     std::erase_if(here, [this](const ServerMark& mark) { return mark.database != database_; });
-    history_->set_others(std::move(here));
+    history_->set_others(std::move(here), pool_.health().available);
   }
 
   std::shared_ptr<RememberStore> remember_store() override {

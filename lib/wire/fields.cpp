@@ -121,8 +121,8 @@ void write_server(Writer& out, const ServerMark& mark) {
   out.array(7);
   for (const std::uint64_t number : {mark.database, mark.system, mark.run}) out.uint(number);
   out.boolean(mark.reached);
-  out.uint(mark.writer);
-  out.uint(mark.commit);
+  out.uint(mark.successor);
+  out.uint(mark.round);
   out.uint(static_cast<std::uint64_t>(mark.proof));
 }
 

@@ -1,4 +1,5 @@
 // One machine is pointed at a copy of the cluster's database.
+// --gtest_random_seed sets the first seed.
 #include <gtest/gtest.h>
 
 #include "base/model/features.hpp"
@@ -39,7 +40,9 @@ bool uses_the_copy(std::uint64_t seed, bool with_proof) {
 }
 
 TEST(Copies, ANodeOnACopyGetsNoShardsEvenWhenItIsLeftAlone) {
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) EXPECT_FALSE(uses_the_copy(seed, true)) << seed;
+  const auto first = static_cast<std::uint64_t>(GTEST_FLAG_GET(random_seed));
+  for (std::uint64_t seed = first; seed <= first + 10; ++seed)
+    EXPECT_FALSE(uses_the_copy(seed, true)) << seed;
 }
 
 TEST(Copies, ItGetsThemWithoutTheProof) {

@@ -91,13 +91,56 @@ TEST_F(OtherSystems, AreJudgedByContentsAndNotByTimeline) {
   EXPECT_EQ(history.admit({1, 2, {{4, 3}, {kWriter, 5}}, 0, 1}), former_primary);
 }
 
-TEST_F(OtherSystems, WaitForTheMembersAndTheirLastWrites) {
-  history.set_others({{.system = 1, .reached = true, .proof = ServerMark::Proof::passed}});
+class Votes : public OtherSystems {
+ protected:
+  void hear(ServerMark other, bool reached = false) {
+    other.system = 1;
+    other.proof = ServerMark::Proof::passed;
+    history.set_others({other}, reached);
+  }
+  std::uint64_t vote() {
+    hear({});
+    EXPECT_EQ(meet_copy(1, 5), former_in_use);
+    return history.mark(false).successor;
+  }
+  History::Verdict meet_former(std::uint64_t timeline = 2) {
+    return history.admit({1, timeline, {{4, 3}, {kWriter, 5}}, 0, 1});
+  }
+};
+
+TEST_F(Votes, AreNotCastWhileAMemberUsesTheFormerSystem) {
+  hear({.reached = true});
   EXPECT_EQ(meet_copy(1, 5), former_in_use);
-  history.set_others({{.system = 1, .writer = 4, .commit = 8, .proof = ServerMark::Proof::passed}});
-  EXPECT_EQ(meet_copy(1, 5, 7), commits_missing);
-  EXPECT_EQ(meet_copy(1, 5, 8), successor);
-  EXPECT_EQ(history.marks(false, 100).at(0).commit, 5);
+  EXPECT_EQ(meet_former(), intact);
+}
+
+TEST_F(Votes, CountOnlyInTheirOwnRound) {
+  const std::uint64_t copy = vote();
+  hear({.round = 1});
+  hear({.successor = copy});
+  EXPECT_EQ(meet_copy(1, 5), former_in_use);
+  hear({.successor = copy, .round = 1});
+  EXPECT_EQ(meet_copy(1, 5), successor);
+}
+
+TEST_F(Votes, BindTheVoterUntilAMemberEndsTheRound) {
+  vote();
+  hear({.reached = true});
+  EXPECT_EQ(meet_former(), voted_away);
+  hear({.reached = true, .round = 1});
+  EXPECT_EQ(meet_former(), intact);
+}
+
+TEST_F(Votes, ForDifferentSystemsEndTheRound) {
+  hear({.successor = vote() + 1});
+  EXPECT_EQ(history.mark(false).round, 1);
+  EXPECT_EQ(meet_former(), intact);
+}
+
+TEST_F(Votes, YieldToAnOperator) {
+  vote();
+  EXPECT_EQ(meet_former(1'700'000'000 * kAccepted + 2), failed_over);
+  EXPECT_EQ(history.mark(true).successor, 0);
 }
 
 TEST_F(OtherSystems, MayLackCommitsIfAnOperatorHasAcceptedThem) {

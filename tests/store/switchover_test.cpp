@@ -1,8 +1,8 @@
 // Seeded simulations of a blue/green switch, with the real History of each node.
+// --gtest_random_seed sets the first seed.
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <array>
 #include <deque>
 
 #include "base/random.hpp"
@@ -25,11 +25,11 @@ struct Member {
   bool reaches_blue = true;
   bool on_green = false;
   std::map<std::uint64_t, std::uint64_t> unconfirmed;  // by writer
-  std::array<std::vector<ServerMark>, kNodes> heard;
+  std::map<std::size_t, ServerMark> heard;
 };
 
 // Green is a logical replica of blue. Replication, confirmations and gossip are all late, and each
-// node loses blue at a time of its own.
+// node loses blue at a time of its own, and may find it again.
 class Switchover {
  public:
   Switchover(std::uint64_t seed, bool gossips) : random_(seed), gossips_(gossips) {
@@ -40,10 +40,17 @@ class Switchover {
     }
   }
 
-  // Empty if all nodes reach green, and it never lacks a confirmed write while one uses it.
+  // Empty if all nodes end on one server, and green never lacks a confirmed write while one uses
+  // it. After an unsteady time, blue either stays or is gone.
   std::string run() {
-    const double replication = 0.002 * static_cast<double>(1U << random_.below(6));
-    for (int steps = 0; steps < 500'000; ++steps) {
+    const double replication = 0.008 * static_cast<double>(1U << random_.below(8));
+    const std::uint64_t unsteady_steps = random_.below(600);
+    for (std::uint64_t steps = 0; steps < 500'000; ++steps) {
+      if (steps == unsteady_steps) {
+        blue_stays_ = random_.chance(0.5);
+        returns_ = blue_stays_ ? 0.5 : 0;
+      }
+      if (blue_stays_ && std::ranges::all_of(members_, &Member::reaches_blue)) return {};
       step(members_[random_.below(kNodes)]);
       if (random_.chance(replication) && !unreplicated_.empty()) {
         green_.commits[unreplicated_.front().writer] = unreplicated_.front().number;
@@ -55,14 +62,15 @@ class Switchover {
       }
       if (std::ranges::all_of(members_, &Member::on_green)) return {};
     }
-    return "a node never reaches green";
+    return "the nodes never agree on a server";
   }
 
  private:
   void step(Member& member) {
     if (random_.chance(0.2)) return hear(member, random_.below(kNodes));
-    if (!member.reaches_blue) return try_green(member);
-    member.reaches_blue = !random_.chance(0.05);
+    if (!member.reaches_blue)
+      return random_.chance(returns_) ? try_blue(member) : try_green(member);
+    member.reaches_blue = blue_stays_ || !random_.chance(0.05);
     const std::uint64_t renewer = member.history.renewer();
     const std::uint64_t writer = renewer + random_.below(kWritersPerNode);
     if (const auto open = member.unconfirmed.extract(writer)) {
@@ -79,11 +87,16 @@ class Switchover {
   void hear(Member& member, std::size_t from) {
     const Member& other = members_[from];
     if (&other == &member || !gossips_) return;
-    member.heard[from] = other.history.marks(other.reaches_blue || other.on_green, 0);
+    member.heard[from] = other.history.mark(other.reaches_blue || other.on_green);
     std::vector<ServerMark> all;
-    for (const auto& marks : member.heard) all.insert(all.end(), marks.begin(), marks.end());
+    for (const auto& [sender, mark] : member.heard) all.push_back(mark);
     for (ServerMark& mark : all) mark.proof = ServerMark::Proof::passed;
-    member.history.set_others(std::move(all));
+    member.history.set_others(std::move(all), member.reaches_blue || member.on_green);
+  }
+
+  void try_blue(Member& member) {
+    member.unconfirmed.clear();
+    member.reaches_blue = member.history.admit(blue_) == History::Verdict::intact;
   }
 
   void try_green(Member& member) {
@@ -94,6 +107,8 @@ class Switchover {
 
   Random random_;
   bool gossips_;
+  bool blue_stays_ = false;
+  double returns_ = 0.02 * static_cast<double>(random_.below(4));
   History::Server blue_{.run = 1U << 12U, .timeline = 1, .system = 1};
   History::Server green_{.run = 2U << 12U, .timeline = 1, .system = 2};
   std::deque<Member> members_;
@@ -102,7 +117,8 @@ class Switchover {
 };
 
 TEST(Switchover, NoNodeUsesGreenBeforeItHasEveryConfirmedWrite) {
-  for (std::uint64_t seed = 1; seed <= 1000; ++seed)
+  const auto first = static_cast<std::uint64_t>(GTEST_FLAG_GET(random_seed));
+  for (std::uint64_t seed = first; seed < first + 2000; ++seed)
     ASSERT_EQ(Switchover(seed, true).run(), "") << "seed " << seed;
 }
 

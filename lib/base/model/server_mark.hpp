@@ -9,7 +9,7 @@ namespace shardbus {
 
 // The server that a node uses for one database. All numbers have 53 bits.
 struct ServerMark {
-  static constexpr std::size_t kPerNodeMax = 192;  // three writers for each of 64 databases
+  static constexpr std::size_t kPerNodeMax = 192;
   // Whether the node has shown that it shares the members' server. The wire has these numbers.
   enum class Proof : std::uint8_t { pending = 0, passed = 1, failed = 2 };
 
@@ -17,9 +17,8 @@ struct ServerMark {
   std::uint64_t system = 0;    // the same for a server and its physical copies; 0: unknown
   std::uint64_t run = 0;       // differs between any two servers, and after each restart
   bool reached = false;
-  // The last acknowledged write of one of the node's writers, while it does not reach the server.
-  // Both may be 0.
-  std::uint64_t writer = 0, commit = 0;
+  // The system that the node has voted to change to, or 0; see store::SwitchoverVote.
+  std::uint64_t successor = 0, round = 0;
   Proof proof = Proof::pending;
   friend bool operator==(const ServerMark&, const ServerMark&) = default;
 };
@@ -31,7 +30,7 @@ class ServerWitness {
   // That of the first database comes first.
   [[nodiscard]] virtual std::vector<ServerMark> own_servers() const = 0;
   // Replaces what is known of the other members. The store changes to another system only after
-  // they have left the former one, and only if it has their last writes.
+  // all of them have voted for it.
   virtual void set_other_servers(const std::vector<ServerMark>& marks) = 0;
 };
 

@@ -24,8 +24,11 @@ class ServerProof {
   void step(const ServerMark& own, const std::vector<Peer>& peers) {
     if (proof_ == Proof::passed) return;
     const std::vector<ServerMark> standard = standard_of(peers);
-    if (standard.empty() ? proof_ == Proof::pending
-                         : std::ranges::count(standard, own.run, &ServerMark::run) > 0)
+    // A member that has voted for a successor may have left its server already.
+    const auto is_shared = [&own](const ServerMark& one) {
+      return one.run == own.run && one.successor == 0;
+    };
+    if (standard.empty() ? proof_ == Proof::pending : std::ranges::any_of(standard, is_shared))
       return pass();
     others_cut_off_ = std::ranges::none_of(standard, &ServerMark::reached);
     if (own.reached && !others_cut_off_) proof_ = Proof::failed;

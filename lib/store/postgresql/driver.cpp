@@ -88,11 +88,14 @@ class ServerSource final : public SessionSource {
     if (verdict == Verdict::commits_missing) verdict = examine(server);
     if (verdict == Verdict::successor) verdict = adopt(server);
     if (verdict == Verdict::former_in_use || verdict == Verdict::successor) {
-      fail(Errc::store_unavailable, options_.location + ": the server at " +
-                                        server.connection->host() +
-                                        " is a copy, and other members still use the former one; "
-                                        "to change over, stop that or make it read-only");
+      fail(Errc::store_unavailable,
+           options_.location + ": the server at " + server.connection->host() +
+               " is a copy, and other members still use the former one or have not found their "
+               "commits in this one; to change over, make the former read-only and list the copy "
+               "in every member's --store");
     }
+    if (verdict == Verdict::voted_away)
+      refuse(server, "was unavailable, and the members may have changed to its copy");
     if (verdict == Verdict::former_primary)
       refuse(server, "is a former primary, or has older data");
     if (verdict == Verdict::commits_missing)
