@@ -38,11 +38,15 @@ inline constexpr const char* kNotAcknowledged =
 
 // The unacknowledged messages of one entity to another.
 struct OutboxLane {
+  static constexpr std::uint32_t kRoundMax = 256;
+
   Record& sender;
   std::map<std::uint64_t, store::OutboxMessage> messages{};  // by sequence
   std::uint32_t in_flight = 0;
   std::uint32_t failures = 0;  // consecutive, of the first message
   std::uint32_t timeouts = 0;  // among them
+  // The rest of a round is sent again after a failure, so frequent ones need short rounds.
+  std::uint32_t round_limit = kRoundMax;
   bool queued = false;
   bool timed_out = false;  // its first message may still be running
   // The rest is for stored tells; see QueueGate.

@@ -212,7 +212,6 @@ bool Outbox::open_queue(const Lane& lane, std::int64_t oldest_ms) {
 
 // Only a durable receiver can check that the message before was applied, so only that gets several.
 void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
-  constexpr std::uint32_t kRoundMax = 256;
   constexpr std::uint32_t kDoublingsMax = 6;
   lane->queued = false;
   if (!lane->sender.shard.serves() || lane->messages.empty()) return;
@@ -235,9 +234,10 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
       continue;
     }
     const wire::Headers stored = wire::parse_headers(message.headers);
+    const bool is_suspect = stored.tries && stored.tries->deaths > 0;
     const bool alone =
-        stored.tries || message.method.starts_with('$') || !catalog_.is_durable(message.type);
-    if (alone && !previous.empty()) break;
+        is_suspect || message.method.starts_with('$') || !catalog_.is_durable(message.type);
+    if ((alone || stored.tries) && !previous.empty()) break;
     std::string headers = wire::with_outbox(message.headers, previous);
     if (!stored.tries) headers = wire::with_tries(headers, {});
     if (const store::Timeline& from = lane->sender.shard.timeline; from.number != 0)
@@ -259,7 +259,8 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
            windows_.on_answered(receiver, bytes);
            if (const Lane alive = weak.lock()) on_reply(alive, sequence, reply);
          });
-    if (alone || lane->failures > 0 || lane->in_flight > kRoundMax || !windows_.has_room(receiver))
+    if (alone || lane->failures > 0 || lane->in_flight > lane->round_limit ||
+        !windows_.has_room(receiver))
       break;
   }
   --lane->in_flight;
@@ -275,6 +276,7 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   const Errc code = reply.error;
   if (sequence == lane->messages.begin()->first) lane->timed_out = code == Errc::timeout;
   if (reply.ok() || code == Errc::no_reply || code == Errc::reply_evicted) {
+    lane->round_limit = std::min(lane->round_limit + 2, OutboxLane::kRoundMax);
     remove(lane, sequence);
   } else if (!is_passing(code)) {
     give_up(lane, sequence, code, reply.text);
@@ -321,6 +323,7 @@ void Outbox::postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries trie
   usage.add(0, bytes_of(message));
   table_.write(lane.sender, bytes_of(message)).outbox.push_back(message);
   lane.failures = 0;
+  lane.round_limit = std::max(lane.round_limit / 2, 1U);
 }
 
 void Outbox::unwrite(OutboxLane& lane, const store::OutboxMessage& message) {
