@@ -124,6 +124,13 @@ shardbus_seeds(worker_awaits_many_asks --downing lease-majority --seed 727078942
 # In this one the moving shard's handler waits behind backlogs that themselves call that shard.
 shardbus_seeds(move_awaits_its_callers --splits --seed 361947598 --seeds 1)
 
+# In these the link to a leaving worker stalls for longer than handoff_timeout.
+shardbus_seeds(worker_reads_late --downing lease-majority --seed 976943479 --seeds 1)
+shardbus_seeds(basic_worker_reads_late --seed 982905064 --seeds 1)
+
+# In this one every tenth message of a long backlog fails, and is redelivered.
+shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942467 --seeds 1)
+
 # In this one a new owner's route for a watched entity still leads through a link that loses frames.
 shardbus_seeds(watch_after_move --watches --seed 521295255 --seeds 1)
 
@@ -161,6 +168,7 @@ shardbus_new_seeds(new_seeds_enqueue --enqueue)
 shardbus_new_seeds(new_seeds_slot_ids --slot-ids --splits)
 shardbus_new_seeds(new_seeds_refusals --refusals --enqueue --watches)
 shardbus_new_seeds(new_seeds_enqueue_versions --enqueue --versions)
+shardbus_new_seeds(new_seeds_worker_slots --worker-slots --enqueue --versions)
 shardbus_new_seeds(new_seeds_watches --splits --watches)
 shardbus_new_seeds(new_seeds_splits --splits)
 shardbus_new_seeds(new_seeds_durable_splits --splits --durable)

@@ -75,6 +75,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.versions) command += " --versions";
   if (options.rollbacks) command += " --rollbacks";
   if (options.overload) command += " --overload";
+  if (options.worker_slots) command += " --worker-slots";
   if (options.watches) command += " --watches";
   if (options.enqueue) command += " --enqueue";
   if (options.refusals) command += " --refusals";
@@ -295,6 +296,8 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--workers", run.scenario.workers, "as --durable, with every account in a worker");
   app.add_flag("--versions", run.scenario.versions, "as --workers, with two releases of them");
   app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
+  app.add_flag("--worker-slots", run.scenario.worker_slots,
+               "Workers with few slots, and no rush hours.");
   app.add_flag("--watches", run.scenario.watches, "The durable workload, with watchers.");
   app.add_flag("--enqueue", run.scenario.enqueue, "as --durable, with stored tells");
   app.add_flag("--slot-ids", run.scenario.slot_ids, "as --durable; retries use slot ids");

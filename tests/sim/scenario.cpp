@@ -118,6 +118,7 @@ class Scenario {
     config.workload.patient = config.lossless;
     config.workload.threaded = random_.chance(0.3);
     config.workload.overloads = options_.overload;
+    config.workload.worker_slots = options_.overload || options_.worker_slots;
     if (!config.lossless && random_.chance(0.3)) narrow(config.data);
     if (options_.entities != 0) config.workload.entities = options_.entities;
     if (config.durable) {
@@ -390,7 +391,7 @@ class Scenario {
       if (bank_->unfinished().empty() && world_.unsettled().empty())
         return "; it drained " + to_text(world_.now() - limit) + " after the limit";
     }
-    return "; " + world_.broken().value_or("it is stuck");
+    return "; " + world_.broken().value_or("nor had it drained after three times the limit");
   }
 
   ScenarioResult finish(std::uint64_t faults) {

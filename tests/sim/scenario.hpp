@@ -27,6 +27,7 @@ struct ScenarioOptions {
   bool versions = false;       // likewise, during a deployment
   bool rollbacks = false;      // the bank, on a database that loses commits
   bool overload = false;
+  bool worker_slots = false;
   bool watches = false;    // the bank, with watchers
   bool enqueue = false;    // the bank, with stored tells
   bool refusals = false;   // the bank, on a database that refuses some rows

@@ -23,7 +23,7 @@ WorkerSession::WorkerSession(PeerContext context, wire::Hello hello, Host& host)
   hello_.max_batch = random.chance(0.2) ? 1 : wire::kBatchMax;
   // Often small, so that messages also queue at the node.
   hello_.credit = {random.chance(0.5) ? 8U : 256U, kMaxWireInteger};
-  if (context_.workload.overloads() && hello_.lifecycle && random.chance(0.9)) {
+  if (context_.workload.worker_slots() && hello_.lifecycle && random.chance(0.9)) {
     slots_ = WorkerSlots(static_cast<std::uint32_t>(random.between(1, 4)));
     hello_.calls = hello_.workers = hello_.slots = true;
     hello_.process.slots = {slots_.size()};
@@ -171,6 +171,8 @@ void WorkerSession::on_envelope(const wire::Envelope& envelope) {
       since_ = heard_;
       on_pong();
       return heartbeat();
+    case wire::Kind::ping:
+      return send_empty(wire::Kind::pong);
     case wire::Kind::pong:
       return on_pong();
     case wire::Kind::no_session:

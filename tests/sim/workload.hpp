@@ -24,7 +24,8 @@ struct WorkloadConfig {
   bool patient = false;        // asks wait for as long as any fault could take
   bool threaded = false;       // handlers run in a pool, and take their time
   bool increments = false;     // only where no host fails or is stopped by force
-  bool overloads = false;      // see Workload::is_rush_hour; most workers declare a few slots
+  bool overloads = false;      // see Workload::is_rush_hour
+  bool worker_slots = false;   // most workers declare a few slots
   bool floods = false;  // handlers are slow, and callers send more tells than the buffers hold
   Features features;
 };
@@ -76,6 +77,7 @@ class Workload {
   [[nodiscard]] LifecycleLedger& lifecycle() { return lifecycle_; }
   [[nodiscard]] Increments& increments() { return increments_; }
   [[nodiscard]] bool overloads() const { return config_.overloads; }
+  [[nodiscard]] bool worker_slots() const { return config_.worker_slots; }
   // For one second in four, handlers are slow and calls come in bursts.
   [[nodiscard]] bool is_rush_hour() const {
     // A handler that awaits an overloaded entity can outlast a move, which then abandons it. Seeds

@@ -13,11 +13,12 @@ void drop_answered(std::vector<std::weak_ptr<Call>>& calls) {
 
 }  // namespace
 
-void AnswerFences::add(std::uint64_t session, const CallPtr& call) {
-  Fence& fence = fences_[session];
+void AnswerFences::add(Worker& worker, const CallPtr& call) {
+  Fence& fence = fences_[worker.session];
+  fence.pings = &worker.pings;
   if (fence.later.size() == fence.later.capacity()) drop_answered(fence.later);
   fence.later.push_back(call);
-  if (fence.pongs_left == 0) start(session, fence);
+  if (fence.pongs_left == 0) start(worker.session, fence);
 }
 
 void AnswerFences::start(std::uint64_t session, Fence& fence) {
@@ -25,20 +26,18 @@ void AnswerFences::start(std::uint64_t session, Fence& fence) {
   for (auto& call : std::exchange(fence.later, {})) fence.covered.push_back(std::move(call));
   fence.grant = sessions_.find(session)->credit;
   fence.pongs_left = 2;  // a worker may answer a PING before it uses a CREDIT of the same frame
-  ping(session);
-}
-
-void AnswerFences::ping(std::uint64_t session) {
-  std::string envelope;
-  wire::encode_empty(envelope, wire::Kind::ping);
-  sessions_.send_raw(session, envelope);
+  fence.ping = fence.pings->send(sessions_, session);
 }
 
 void AnswerFences::on_pong(std::uint64_t session) {
   const auto found = fences_.find(session);
   if (found == fences_.end() || found->second.pongs_left == 0) return;
   Fence& fence = found->second;
-  if (--fence.pongs_left > 0) return ping(session);
+  if (!fence.pings->is_answered(fence.ping)) return;
+  if (--fence.pongs_left > 0) {
+    fence.ping = fence.pings->send(sessions_, session);
+    return;
+  }
   if (!sessions_.find(session)->credit.fits_in(fence.grant, wire::kFrameBytesMax)) return resume();
   const auto covered = std::exchange(fence.covered, {});
   fence.later.empty() ? (void)fences_.erase(found) : start(session, fence);

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "runtime/backends/worker.hpp"
 #include "runtime/calls/calls.hpp"
 #include "runtime/net/sessions.hpp"
 
@@ -16,7 +17,7 @@ class AnswerFences {
   AnswerFences(Sessions& sessions, Calls& calls) : sessions_(sessions), calls_(calls) {}
 
   // The call's turn has been reported, and no answer has come.
-  void add(std::uint64_t session, const CallPtr& call);
+  void add(Worker& worker, const CallPtr& call);
   void on_pong(std::uint64_t session);
   void on_worker_gone(std::uint64_t session) { fences_.erase(session); }
   // Resumes the fences whose workers lacked credit.
@@ -29,10 +30,11 @@ class AnswerFences {
     std::vector<std::weak_ptr<Call>> covered, later;  // reported before its first PING, and after
     core::CreditGrant grant{0, 0};                    // as of that PING
     int pongs_left = 0;
+    WorkerPings* pings = nullptr;
+    std::uint64_t ping = 0;  // the one whose PONG comes next
   };
 
   void start(std::uint64_t session, Fence& fence);
-  void ping(std::uint64_t session);
   void resume();
 
   Sessions& sessions_;

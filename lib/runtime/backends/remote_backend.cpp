@@ -105,6 +105,24 @@ bool RemoteBackend::host_leaves(const EntityShard& shard) {
   return worker != nullptr && worker->leaving && worker->has_deadline;
 }
 
+bool RemoteBackend::may_start_unread(const EntityShard& shard, Time sent_until) {
+  bool unread = false;
+  const auto probe = [&](Worker& worker) {
+    unread |= worker.pings.may_start_unread(context_, sessions_, worker.session, sent_until);
+  };
+  if (Worker* const worker = workers_.assigned(shard)) probe(*worker);
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work == nullptr || cell->work->turns.empty()) continue;
+    if (const WorkerActivation* const one = workers_.activations().of(*cell)) probe(*one->worker);
+  }
+  return unread;
+}
+
+void RemoteBackend::on_pong(std::uint64_t session) {
+  if (Worker* const worker = workers_.find(session)) worker->pings.on_pong();
+  by_turn_.answer_fences().on_pong(session);
+}
+
 bool RemoteBackend::keeps_objects(const EntityShard& shard) {
   const Worker* const worker = workers_.assigned(shard);
   return worker != nullptr && worker->transfer && !worker->leaving && shard.kind.local == nullptr;

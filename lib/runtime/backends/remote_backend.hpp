@@ -50,6 +50,7 @@ class RemoteBackend final : public Backend {
   std::uint64_t worker_of(const EntityShard& shard) override;
   bool awaits_its_worker(const EntityShard& shard) override;
   bool host_leaves(const EntityShard& shard) override;
+  bool may_start_unread(const EntityShard& shard, Time sent_until) override;
   bool keeps_objects(const EntityShard& shard) override;
   bool prepare_host(EntityShard& shard, bool large) override;
   void detach(EntityShard& shard, Ending ending) override;
@@ -59,7 +60,7 @@ class RemoteBackend final : public Backend {
   [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
   // For released, completed, part, part_ack and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
-  void on_pong(std::uint64_t session) { by_turn_.answer_fences().on_pong(session); }
+  void on_pong(std::uint64_t session);
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take. `why`: the error text for its calls.
   void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent, std::string_view why,

@@ -192,19 +192,31 @@ void ShardProtocol::on_worker_gone(const Worker& worker, Catalog& catalog,
   while (!worker.shards.empty()) finish(*worker.shards.begin()->second);
 }
 
+// The first check, at half time, only asks the worker whether it has read the RELEASE.
+Time ShardProtocol::next_check(const Release& open) const {
+  constexpr Duration kRecheck = milliseconds(50);
+  const Duration timeout = context_.config.handoff_timeout;
+  if (open.checked <= open.since) return open.since + timeout / 2;
+  return std::max(open.since + timeout, open.checked + kRecheck);
+}
+
 void ShardProtocol::tick() {
   const Raised queue_only(context_.in_user_code);
   for (auto at = releases_.begin(); at != releases_.end();) {
-    const Release& open = (at++)->second;
-    if (context_.now - open.since < context_.config.handoff_timeout) continue;
-    time_out(*workers_.assigned(*open.shard), *open.shard);
+    Release& open = (at++)->second;
+    if (context_.now < next_check(open)) continue;
+    open.checked = context_.now;
+    Worker& worker = *workers_.assigned(*open.shard);
+    if (!worker.pings.may_start_unread(context_, sessions_, worker.session, open.since) &&
+        context_.now - open.since >= context_.config.handoff_timeout)
+      time_out(worker, *open.shard);
   }
 }
 
 Time ShardProtocol::next_deadline() const {
   Time next = kNever;
   for (const auto& [key, open] : releases_) {
-    next = std::min(next, open.since + context_.config.handoff_timeout);
+    next = std::min(next, next_check(open));
   }
   return next;
 }

@@ -40,6 +40,7 @@ class ShardProtocol {
 
     EntityShard* shard = nullptr;
     Time since;
+    Time checked{};
     Fate fate = Fate::keep;
     std::size_t states = 0, state_bytes = 0;
     std::vector<std::unique_ptr<Letter>> returned{};
@@ -50,6 +51,7 @@ class ShardProtocol {
                     Release* release);
   void requeue(Release& release);
   void finish(EntityShard& shard);
+  [[nodiscard]] Time next_check(const Release& open) const;
   void time_out(const Worker& worker, EntityShard& shard);
   void refuse(const Worker& worker, const wire::Released& part, Errc code, const std::string& why);
 

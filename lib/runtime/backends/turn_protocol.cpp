@@ -334,7 +334,7 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
     if (report.elapsed) entities_.dispatcher.on_timed(turn, *report.elapsed);
     for (const Letter& letter : turn.letters) {
       if (letter.traits.outbox && !turn.durable && letter.call && letter.call->slot != 0)
-        answer_fences_.add(worker.session, letter.call);
+        answer_fences_.add(worker, letter.call);
     }
   }
   if (turn.durable && result.changes.alters_entity())

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "runtime/backends/worker_pings.hpp"
 #include "runtime/entity/entity_table.hpp"
 
 namespace shardbus::runtime {
@@ -81,6 +82,7 @@ struct Worker {
   std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
   std::vector<std::unique_ptr<Host>> pools;     // at least one
   CallMeter meter;
+  WorkerPings pings;
   std::map<std::string, Behaviour> behaviours;
   std::set<std::uint32_t> types;                 // by TypeInfo::index
   std::map<std::uint32_t, Profile> profiles;     // likewise, of every type that it has hosted

@@ -62,9 +62,10 @@ void DrainDeadlines::begin(EntityShard& shard) const {
 
 Time DrainDeadlines::due(const EntityShard& shard) const {
   const Time since = shard.progress.advanced;
-  return std::min(
-      since + context_.config.handoff_timeout,
-      std::max(shard.progress.overdue ? patient_until_ : cutoff_, since + kHandlerGrace));
+  const Time limit =
+      std::min(since + context_.config.handoff_timeout,
+               std::max(shard.progress.overdue ? patient_until_ : cutoff_, since + kHandlerGrace));
+  return std::max(limit, std::min(shard.progress.recheck, cutoff_));
 }
 
 // Under a steady load of slow handlers there is always one, so each new one doubles the limit.
@@ -125,6 +126,14 @@ bool DrainDeadlines::only_awaits_asks(const EntityShard& shard) const {
   return found;
 }
 
+// A message that is still on its way to the worker would run after those of the next host.
+bool DrainDeadlines::may_abandon(EntityShard& shard) const {
+  if (context_.now >= cutoff_ || !shard.backend->may_start_unread(shard, shard.progress.advanced))
+    return true;
+  shard.progress.recheck = context_.now + kLongHandlerCheck;
+  return false;
+}
+
 bool DrainDeadlines::expire(EntityShard& shard) const {
   const Time now = context_.now;
   DrainProgress& progress = shard.progress;
@@ -135,6 +144,9 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
     const Turn* const turn = oldest_handler(shard);
     if (turn != nullptr && (now - turn->since >= long_handler() || precedes_drain(*turn)))
       progress.handler_seen = now;
+    // Asked this early, the worker has usually answered by the time that it matters.
+    if (now >= progress.advanced + context_.config.handoff_timeout / 2)
+      shard.backend->may_start_unread(shard, progress.advanced);
   }
   if (now < due(shard)) return false;
   const Duration timeout = context_.config.handoff_timeout;
@@ -153,7 +165,8 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   progress.overdue = !waits && spares_handlers(shard);
   if (!waits && !progress.overdue) {
     const bool slow_ask = shard.local() && forced_from_ == kNever && only_awaits_asks(shard);
-    if (!(slow_save || slow_ask) || ++progress.extensions >= kStatePatience) return true;
+    if (!(slow_save || slow_ask) || ++progress.extensions >= kStatePatience)
+      return may_abandon(shard);
   }
   shard.progress.advanced = waits ? context_.state_flowed : now;
   return false;

@@ -33,6 +33,7 @@ class DrainDeadlines {
 
  private:
   [[nodiscard]] bool spares_handlers(EntityShard& shard) const;
+  [[nodiscard]] bool may_abandon(EntityShard& shard) const;
   [[nodiscard]] bool only_awaits_asks(const EntityShard& shard) const;
 
   DataContext& context_;

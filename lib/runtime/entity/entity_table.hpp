@@ -151,9 +151,10 @@ struct DrainProgress {
   std::vector<std::uint64_t> needed_calls{};  // see note_needed
   Time examined{};                            // for long handlers
   Time handler_seen{};                        // when that last found one
-  bool waiting = false;                       // for a handler that a graceful stop lets finish
-  bool overdue = false;                       // one has outlasted handoff_timeout
-  std::string put_off{};                      // why the move has to wait; empty: it need not
+  Time recheck{};         // while its time is up, but its worker has unread messages
+  bool waiting = false;   // for a handler that a graceful stop lets finish
+  bool overdue = false;   // one has outlasted handoff_timeout
+  std::string put_off{};  // why the move has to wait; empty: it need not
 };
 
 // How long a move that can wait holds up a shard for a handler.
