@@ -107,13 +107,14 @@ bool RemoteBackend::host_leaves(const EntityShard& shard) {
 
 bool RemoteBackend::may_start_unread(const EntityShard& shard, Time sent_until) {
   bool unread = false;
-  const auto probe = [&](Worker& worker) {
-    unread |= worker.pings.may_start_unread(context_, sessions_, worker.session, sent_until);
+  const auto probe = [&](Worker& worker, Time sent) {
+    unread |= worker.pings.may_start_unread(context_, sessions_, worker.session, sent);
   };
-  if (Worker* const worker = workers_.assigned(shard)) probe(*worker);
+  if (Worker* const worker = workers_.assigned(shard)) probe(*worker, sent_until);
   for (const Cell::Owner& cell : shard.cells) {
     if (cell->work == nullptr || cell->work->turns.empty()) continue;
-    if (const WorkerActivation* const one = workers_.activations().of(*cell)) probe(*one->worker);
+    if (const WorkerActivation* const one = workers_.activations().of(*cell))
+      probe(*one->worker, std::max(sent_until, cell->work->turns.back()->since));
   }
   return unread;
 }

@@ -128,7 +128,11 @@ bool DrainDeadlines::only_awaits_asks(const EntityShard& shard) const {
 
 // A message that is still on its way to the worker would run after those of the next host.
 bool DrainDeadlines::may_abandon(EntityShard& shard) const {
-  if (context_.now >= cutoff_ || !shard.backend->may_start_unread(shard, shard.progress.advanced))
+  // A stuck hook can cause new turns for ever.
+  const Time latest =
+      shard.progress.advanced + context_.config.handoff_timeout + context_.config.worker_lease;
+  if (context_.now >= std::min(cutoff_, latest) ||
+      !shard.backend->may_start_unread(shard, shard.progress.advanced))
     return true;
   shard.progress.recheck = context_.now + kLongHandlerCheck;
   return false;
