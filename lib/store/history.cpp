@@ -45,27 +45,32 @@ bool History::is_copy(const Server& server) const {
   return is_other_system(server);
 }
 
-// A newcomer on this node's server may pass its proof at any moment, and then commit there.
+// A newcomer on this node's server may pass its proof at any moment, and then commit there. That
+// ends when a member has changed to another system.
 std::vector<ServerMark> History::voters() const {
+  const ServerMark own = own_mark(false);
+  const bool has_changed = std::ranges::any_of(others_, [&own](const ServerMark& one) {
+    return one.proof == ServerMark::Proof::passed && one.system != own.system;
+  });
   std::vector<ServerMark> all = others_;
-  std::erase_if(all, [run = own_mark(false).run](const ServerMark& one) {
-    const bool cannot_vote = one.system == 0 && !one.reached;
-    return cannot_vote || (one.proof != ServerMark::Proof::passed && one.run != run);
+  std::erase_if(all, [&](const ServerMark& one) {
+    return one.proof != ServerMark::Proof::passed && (has_changed || one.run != own.run);
   });
   return all;
 }
 
 History::Verdict History::judge_contents(const Server& server) {
-  const std::vector<ServerMark> members = voters();
-  for (const ServerMark& other : members) {
+  std::vector<ServerMark> members = voters();
+  for (ServerMark& other : members) {
+    // A member that may not read the system's identifier checks its commits, but cannot vote.
+    if (other.system == 0 && other.run == server.run >> 11U) other.system = server.system;
     if (other.reached && other.system != server.system) return Verdict::former_in_use;
   }
   const auto is_missing = [&](const auto& one) { return lacks(server, one.first, one.second); };
   if (std::ranges::any_of(acknowledged_, is_missing) || !server.includes(admitted_))
     return Verdict::commits_missing;
   run_ = 0;  // A commit that the former server confirms from now on would be missing.
-  if (!members.empty()) vote_.cast(server.system);
-  return vote_.is_unanimous(server.system, members) ? Verdict::successor : Verdict::former_in_use;
+  return vote_.cast(server.system, members) ? Verdict::successor : Verdict::former_in_use;
 }
 
 History::Verdict History::admit(const Server& server) {
@@ -76,7 +81,7 @@ History::Verdict History::admit(const Server& server) {
     const Verdict verdict = judge_contents(server);
     if (verdict != Verdict::successor || acceptance_of(server.timeline) == acceptance_of(timeline_))
       return verdict;
-  } else if (vote_.successor() != 0 && acceptance_of(server.timeline) <= acceptance_of(timeline_)) {
+  } else if (vote_.binds() && acceptance_of(server.timeline) <= acceptance_of(timeline_)) {
     return Verdict::voted_away;
   }
   if (server.timeline < std::max(timeline_, required_)) return Verdict::former_primary;
@@ -158,7 +163,7 @@ Timeline History::timeline(std::int64_t now_ms) const {
 ServerMark History::own_mark(bool reached) const {
   return {.system = admitted_.system,
           .run = admitted_.run >> 11U,
-          .reached = reached && vote_.successor() == 0,
+          .reached = reached && !vote_.binds(),
           .successor = vote_.successor(),
           .round = vote_.round()};
 }

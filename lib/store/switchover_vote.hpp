@@ -7,26 +7,29 @@
 
 namespace shardbus::store {
 
-// A two-phase commit over gossip. A node votes for a successor that has all its commits, and uses
-// no other system while that vote stands. Nobody uses the successor until all have voted for it in
-// one round. A round ends only when it cannot become unanimous, and that releases its votes.
+// A two-phase commit over gossip. A node votes for a successor that has all its commits, and then
+// stays off its former system. Nobody uses the successor until all have voted for it in one round.
+// A member that objects begins a new round. A voter is released once all have entered that round
+// on the former system, which proves that none of them has counted its vote.
 class SwitchoverVote {
  public:
-  // Has no effect while an earlier vote stands.
-  void cast(std::uint64_t system) {
-    if (successor_ == 0) successor_ = system;
-  }
-  // The node has changed to the successor, or to a server that an operator has accepted.
-  void finish() { successor_ = 0; }
+  // Votes for the system, unless another vote stands. True: the node may change to it.
+  [[nodiscard]] bool cast(std::uint64_t system, std::span<const ServerMark> voters);
   // `own`: the system that this node used last, and whether it reaches that now.
   void hear(const ServerMark& own, std::span<const ServerMark> voters);
-  [[nodiscard]] bool is_unanimous(std::uint64_t system, std::span<const ServerMark> voters) const;
+  // The node has changed to the successor, or to a server that an operator has accepted.
+  void finish() { state_ = State::free; }
 
-  // 0 without a vote.
-  [[nodiscard]] std::uint64_t successor() const { return successor_; }
+  // Whether the node has to stay off its former system.
+  [[nodiscard]] bool binds() const { return state_ != State::free; }
+  // 0 without a vote in this round.
+  [[nodiscard]] std::uint64_t successor() const { return state_ >= State::voted ? successor_ : 0; }
   [[nodiscard]] std::uint64_t round() const { return round_; }
 
  private:
+  enum class State : std::uint8_t { free, withdrawn, voted, decided };
+
+  State state_ = State::free;
   std::uint64_t successor_ = 0, round_ = 0;
 };
 

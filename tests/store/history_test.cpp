@@ -134,7 +134,24 @@ TEST_F(Votes, BindTheVoterUntilAMemberEndsTheRound) {
 TEST_F(Votes, ForDifferentSystemsEndTheRound) {
   hear({.successor = vote() + 1});
   EXPECT_EQ(history.mark(false).round, 1);
+  hear({.round = 1});
   EXPECT_EQ(meet_former(), intact);
+}
+
+TEST_F(Votes, OutlastTheObjectionOfANewcomerThatAnotherMemberHasNotCounted) {
+  const ServerMark newcomer{.system = 1, .reached = true, .round = 1};
+  ServerMark member{.system = 1, .successor = vote(), .proof = ServerMark::Proof::passed};
+  history.set_others({member, newcomer}, false);
+  EXPECT_EQ(meet_former(), voted_away);
+  member.system = std::exchange(member.successor, 0);
+  history.set_others({member, newcomer}, false);
+  EXPECT_EQ(meet_former(), voted_away);
+  EXPECT_EQ(meet_copy(kAccepted + 1, 5), failed_over);
+}
+
+TEST_F(Votes, WaitForAMemberThatCannotTellSystemsApart) {
+  history.set_others({{.run = 7, .proof = ServerMark::Proof::passed}}, false);
+  EXPECT_EQ(meet_copy(1, 5), former_in_use);
 }
 
 TEST_F(Votes, YieldToAnOperator) {

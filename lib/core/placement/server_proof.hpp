@@ -25,12 +25,14 @@ class ServerProof {
     if (proof_ == Proof::passed) return;
     const std::vector<ServerMark> standard = standard_of(peers);
     // A member that has voted for a successor may have left its server already.
-    const auto is_shared = [&own](const ServerMark& one) {
-      return one.run == own.run && one.successor == 0;
-    };
-    if (standard.empty() ? proof_ == Proof::pending : std::ranges::any_of(standard, is_shared))
+    const bool is_voting = std::ranges::any_of(standard, [&own](const ServerMark& one) {
+      return one.successor != 0 && one.successor != own.system;
+    });
+    if (standard.empty()
+            ? proof_ == Proof::pending
+            : !is_voting && std::ranges::count(standard, own.run, &ServerMark::run) > 0)
       return pass();
-    others_cut_off_ = std::ranges::none_of(standard, &ServerMark::reached);
+    others_cut_off_ = is_voting || std::ranges::none_of(standard, &ServerMark::reached);
     if (own.reached && !others_cut_off_) proof_ = Proof::failed;
   }
   void pass() { proof_ = Proof::passed; }
