@@ -1,1 +1,1 @@
-shardbus_module(node SOURCES boundary.cpp calls.cpp context.cpp handles.cpp hosting.cpp)
+shardbus_module(node SOURCES boundary.cpp calls.cpp context.cpp handles.cpp hosting.cpp queries.cpp)

@@ -43,6 +43,8 @@ shardbus_errc guarded(Call call) noexcept {
 // These throw std::invalid_argument, which names `what`.
 [[noreturn]] void refuse(const char* what, const std::string& why);
 std::string_view view(shardbus_bytes bytes, const char* what);
+// Exactly one MessagePack value. No bytes stand for nil.
+std::string_view packed_value(shardbus_bytes bytes, const char* what);
 
 template <class T>
 T* required(T* pointer, const char* what) {

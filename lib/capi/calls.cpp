@@ -1,4 +1,4 @@
-// Tells and asks of the C API.
+// Tells, asks and watches of the C API.
 #include <utility>
 
 #include "capi/boundary.hpp"
@@ -7,6 +7,10 @@
 // NOLINTNEXTLINE(readability-identifier-naming): declared by the C header
 struct shardbus_buffer {
   std::string bytes;
+};
+// NOLINTNEXTLINE(readability-identifier-naming): declared by the C header
+struct shardbus_watch {
+  shardbus::RawWatch values;
 };
 
 namespace shardbus::capi {
@@ -34,16 +38,22 @@ struct Sending {
   milliseconds timeout{};
 };
 
-thread_local const char* reply_cause = "";
+struct ReplyFields {
+  CauseText cause;
+  std::string_view details;
+};
+
+thread_local const ReplyFields* reply_fields = nullptr;
 
 ReplyCallback reply_callback(shardbus_reply_callback done, void* user) {
   required(done, "done");
   return [done, user](const ReplyView& reply) {
-    const CauseText cause = cause_text(reply.ok() ? "" : reply.cause());
-    const char* const outer = std::exchange(reply_cause, cause.data());  // callbacks may nest
+    const ReplyFields fields{cause_text(reply.ok() ? "" : reply.cause()),
+                             reply.error == Errc::rejected ? reply.payload : ""};
+    const ReplyFields* const outer = std::exchange(reply_fields, &fields);  // callbacks may nest
     done(user, static_cast<shardbus_errc>(reply.error),
          bytes_of(reply.ok() ? reply.payload : reply.text));
-    reply_cause = outer;
+    reply_fields = outer;
   };
 }
 
@@ -103,7 +113,55 @@ shardbus_errc shardbus_enqueue_async(shardbus_caller* caller, const shardbus_mes
 }
 
 const char* shardbus_reply_cause() {
-  return capi::reply_cause;
+  return capi::reply_fields == nullptr ? "" : capi::reply_fields->cause.data();
+}
+
+shardbus_bytes shardbus_reply_details() {
+  return capi::bytes_of(capi::reply_fields == nullptr ? "" : capi::reply_fields->details);
+}
+
+shardbus_errc shardbus_watch_open(shardbus_caller* caller, const shardbus_message* read,
+                                  shardbus_watch** out) {
+  return capi::guarded([&] {
+    *capi::required(out, "out") = nullptr;
+    const capi::Sending checked(caller, read);
+    *out = new shardbus_watch{{caller->via, checked.message}};
+    return shardbus::Status();
+  });
+}
+
+shardbus_errc shardbus_watch_next(shardbus_watch* watch, uint32_t timeout_ms,
+                                  shardbus_buffer** out) {
+  return capi::guarded([&] {
+    *capi::required(out, "out") = nullptr;
+    auto timeout = shardbus::milliseconds::max();
+    capi::set_given(timeout, timeout_ms);
+    auto buffer = std::make_unique<shardbus_buffer>();
+    shardbus::Result<std::string> value = capi::required(watch, "watch")->values.next(timeout);
+    if (!value) return value.error();
+    buffer->bytes = std::move(*value);
+    *out = buffer.release();
+    return shardbus::Status();
+  });
+}
+
+shardbus_errc shardbus_watch_next_async(shardbus_watch* watch, shardbus_reply_callback done,
+                                        void* user) {
+  return capi::guarded([&] {
+    capi::required(watch, "watch")->values.next(capi::reply_callback(done, user));
+    return shardbus::Status();
+  });
+}
+
+shardbus_errc shardbus_watch_cancel(shardbus_watch* watch) {
+  return capi::guarded([&] {
+    capi::required(watch, "watch")->values.close();
+    return shardbus::Status();
+  });
+}
+
+void shardbus_watch_free(shardbus_watch* watch) {
+  delete watch;
 }
 
 shardbus_bytes shardbus_buffer_bytes(const shardbus_buffer* buffer) {

@@ -18,11 +18,15 @@ struct Packed {
   }
 };
 
+Status rejection_of(const char* name, shardbus_bytes details) {
+  return Rejected(required(name, "name"), Packed{packed_value(details, "details")}).status();
+}
+
 template <class Call>
 shardbus_errc with_entity(shardbus_context* context, Call call) {
   return guarded([&] {
     if (required(context, "context")->entity == nullptr)
-      refuse("context", "is that of save, load or apply; call this in a handler");
+      refuse("context", "is that of save, load, apply or view; call this in a handler");
     call(*context->entity);
     return Status();
   });
@@ -54,6 +58,19 @@ shardbus_errc shardbus_fail(shardbus_context* context, shardbus_errc code, const
     return shardbus::Status();
   });
   return code;
+}
+
+shardbus_errc shardbus_reject(shardbus_context* context, const char* name, shardbus_bytes details) {
+  const shardbus_errc invalid = capi::guarded([&] {
+    const shardbus::Status rejection = capi::rejection_of(name, details);
+    capi::required(context, "context")->failure = rejection.text();
+    context->details = rejection.details();
+    return shardbus::Status();
+  });
+  // As the handler's result, invalid_argument would blame the caller.
+  return invalid == shardbus_ok
+             ? shardbus_errc_rejected
+             : shardbus_fail(context, shardbus_errc_handler_failed, shardbus_last_error());
 }
 
 shardbus_errc shardbus_set_result(shardbus_context* context, shardbus_bytes result) {
@@ -99,6 +116,15 @@ shardbus_errc shardbus_port_answer(shardbus_port* port, shardbus_errc code, shar
     }
     if (!owned->port.valid()) return shardbus::Status();  // of a tell
     return owned->port.state()->answer({shardbus::Errc::ok, {}, bytes});
+  });
+}
+
+shardbus_errc shardbus_port_reject(shardbus_port* port, const char* name, shardbus_bytes details) {
+  return capi::guarded([&] {
+    const std::unique_ptr<shardbus_port> owned(capi::required(port, "port"));
+    const shardbus::Status rejection = capi::rejection_of(name, details);
+    if (!owned->port.valid()) return shardbus::Status();  // of a tell
+    return owned->port.state()->answer(shardbus::ReplyView::of(rejection));
   });
 }
 

@@ -117,16 +117,13 @@ const char* shardbus_node_address(const shardbus_node* node) {
 }
 
 shardbus_errc shardbus_node_host(shardbus_node* node, const shardbus_entity_type* type) {
-  return capi::guarded([&] {
-    return capi::required(node, "node")
-        ->running.host(capi::entity_type_of(capi::read_sized(type, "type")));
-  });
+  return capi::guarded(
+      [&] { return capi::required(node, "node")->running.host(capi::entity_type_of(type)); });
 }
 
 shardbus_errc shardbus_node_ensure_hosted(shardbus_node* node, const shardbus_entity_type* type) {
   return capi::guarded([&] {
-    return capi::required(node, "node")
-        ->running.ensure_hosted(capi::entity_type_of(capi::read_sized(type, "type")));
+    return capi::required(node, "node")->running.ensure_hosted(capi::entity_type_of(type));
   });
 }
 

@@ -49,6 +49,8 @@ class CallbackEntity final : public Entity {
             ? Status(Errc::no_such_method)
             : status_of(type_->handle(self_, &context, method.c_str(), bytes_of(delivery.payload)),
                         context);
+    if (status.code() == Errc::rejected && !context.details.empty())
+      return (void)delivery.port.answer({Errc::rejected, context.failure, context.details});
     if (refuses_message(status.code())) {
       const bool names_method = status.code() == Errc::no_such_method && status.text().empty();
       (void)delivery.port.fail(status.code(), names_method ? method : status.text());
@@ -80,6 +82,12 @@ class CallbackEntity final : public Entity {
     return status_of(type_->apply(self_, &context, bytes_of(event)), context);
   }
 
+  std::string packed_view() override {
+    shardbus_context context;
+    if (type_->view != nullptr) throw_failure(status_of(type_->view(self_, &context), context));
+    return context.result ? std::move(*context.result) : Entity::packed_view();
+  }
+
   Task<> run_activation_hook(Context& entity) override {
     shardbus_context context{&entity};
     if (type_->on_activate != nullptr)
@@ -103,7 +111,9 @@ class CallbackEntity final : public Entity {
 
 }  // namespace
 
-EntityType entity_type_of(const shardbus_entity_type& callbacks) {
+EntityType entity_type_of(const shardbus_entity_type* given) {
+  const shardbus_entity_type callbacks =
+      read_sized(given, "type", offsetof(shardbus_entity_type, read_only_methods));
   required(callbacks.handle, "type.handle");
   if ((callbacks.save == nullptr) != (callbacks.load == nullptr))
     refuse("type", "has only one of save and load; give both or neither");
@@ -118,7 +128,10 @@ EntityType entity_type_of(const shardbus_entity_type& callbacks) {
   type.hooks = callbacks.on_activate != nullptr || callbacks.on_deactivate != nullptr;
   type.saves = callbacks.save != nullptr;
   type.applies = callbacks.apply != nullptr;
+  for (const auto* name = callbacks.read_only_methods; name != nullptr && *name != nullptr; ++name)
+    type.methods.push_back({*name, MethodAccess::read_only});
   TypeOptions& options = type.options;
+  options.view = callbacks.view != nullptr;
   options.persistence = static_cast<Persistence>(callbacks.persistence);
   set_given(options.shard_count, callbacks.shard_count);
   set_given(options.durability.version, callbacks.version);

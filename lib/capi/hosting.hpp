@@ -9,17 +9,18 @@
 
 // NOLINTNEXTLINE(readability-identifier-naming): declared by the C header
 struct shardbus_context {
-  const shardbus::Context* entity = nullptr;  // null in save, load and apply
+  const shardbus::Context* entity = nullptr;  // null in save, load, apply and view
   shardbus::DeliveryPort* port = nullptr;     // only in handle
   bool port_kept = false;
   shardbus_caller caller{};  // filled when it is asked for
   std::optional<std::string> result{};
   std::string failure{};
+  std::string details{};  // of a rejection
 };
 
 namespace shardbus::capi {
 
 // Throws std::invalid_argument.
-EntityType entity_type_of(const shardbus_entity_type& callbacks);
+EntityType entity_type_of(const shardbus_entity_type* given);
 
 }  // namespace shardbus::capi

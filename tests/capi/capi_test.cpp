@@ -69,6 +69,13 @@ shardbus_errc handle(void* entity, shardbus_context* context, const char* name,
   if (method == "fail") return shardbus_fail(context, shardbus_errc_handler_failed, "on purpose");
   if (method == "append" || method == "get")
     return shardbus_set_result(context, bytes(log_of(entity)));
+  if (method == "reject") {
+    log_of(entity) += "!";
+    return shardbus_reject(context, "full", payload);
+  }
+  if (shardbus_port* port = nullptr;
+      method == "reject_later" && shardbus_keep_port(context, &port) == shardbus_ok)
+    return shardbus_port_reject(port, "full", payload);
   if (method == "refuse") return shardbus_fail(context, shardbus_errc_invalid_argument, "no");
   if (method == "id") return shardbus_set_result(context, shardbus_entity_id(context));
   if (method == "emit") return shardbus_emit(context, payload);
@@ -170,6 +177,82 @@ TEST_F(CApi, StoredTellsWaitForTheirType) {
   const shardbus_entity_type type = log_type("later", shardbus_persist_none);
   ASSERT_EQ(shardbus_node_host(node, &type), shardbus_ok);
   EXPECT_TRUE(reaches("later", "xy"));
+}
+
+// A durable log, whose view is {"n": its length}.
+struct CApiReads : CApi {
+  CApiReads() {
+    shardbus_entity_type type = log_type("kept", shardbus_persist_state);
+    const std::array<const char*, 2> reads{"get", nullptr};
+    type.read_only_methods = reads.data();
+    type.view = [](void* entity, shardbus_context* context) {
+      return shardbus_set_result(
+          context, bytes(std::string("\x81\xa1n") + static_cast<char>(log_of(entity).size())));
+    };
+    EXPECT_EQ(shardbus_node_host(node, &type), shardbus_ok) << shardbus_last_error();
+  }
+  static std::string next(shardbus_watch* watch, std::uint32_t timeout_ms = 0) {
+    shardbus_buffer* value = nullptr;
+    if (shardbus_watch_next(watch, timeout_ms, &value) != shardbus_ok) return shardbus_last_error();
+    const std::unique_ptr<shardbus_buffer, void (*)(shardbus_buffer*)> owner(value,
+                                                                             shardbus_buffer_free);
+    return text(shardbus_buffer_bytes(value));
+  }
+  static void note(void* into, shardbus_errc code, shardbus_bytes result) {
+    static_cast<std::promise<std::string>*>(into)->set_value(
+        shardbus_error_name(code) + (" " + text(result)) + text(shardbus_reply_details()));
+  }
+
+  shardbus_caller* caller = shardbus_client_caller(client);
+  std::promise<std::string> noted;
+};
+
+TEST_F(CApiReads, ARejectionHasDetailsAndIsRolledBack) {
+  EXPECT_EQ(call("kept", "a", "append", "x"), "x");
+  EXPECT_EQ(call("kept", "a", "reject", "7"), "rejected: full");
+  EXPECT_STREQ(shardbus_last_rejection(), "full");
+  EXPECT_EQ(text(shardbus_last_rejection_details()), "7");
+  EXPECT_THAT(call("kept", "a", "reject", "two values"), StartsWith("handler_failed"));
+  EXPECT_STREQ(shardbus_last_rejection(), "");
+  EXPECT_EQ(call("kept", "a", "get"), "x");
+  const shardbus_message later = message("log", "a", "reject_later", "8");
+  ASSERT_EQ(shardbus_ask_async(caller, &later, note, &noted), shardbus_ok);
+  EXPECT_EQ(noted.get_future().get(), "rejected full8");
+}
+
+TEST_F(CApiReads, AWatchFollowsAReadOnlyMethod) {
+  shardbus_watch* watch = nullptr;
+  shardbus_message read = message("kept", "a", "get");
+  ASSERT_EQ(shardbus_watch_open(caller, &read, &watch), shardbus_ok);
+  EXPECT_EQ(call("kept", "a", "append", "x"), "x");
+  EXPECT_EQ(next(watch), "x");
+  EXPECT_THAT(next(watch, 1), StartsWith("timeout"));
+  ASSERT_EQ(shardbus_watch_next_async(watch, note, &noted), shardbus_ok);
+  EXPECT_EQ(call("kept", "a", "append", "y"), "xy");
+  EXPECT_EQ(noted.get_future().get(), "ok xy");
+  EXPECT_EQ(shardbus_watch_cancel(watch), shardbus_ok);
+  EXPECT_THAT(next(watch), StartsWith("cancelled"));
+  shardbus_watch_free(watch);
+  read.method = "append";
+  ASSERT_EQ(shardbus_watch_open(caller, &read, &watch), shardbus_ok);
+  EXPECT_THAT(next(watch), HasSubstr("not read-only"));
+  shardbus_watch_free(watch);
+}
+
+TEST_F(CApiReads, AQueryFiltersAndSortsAcrossPages) {
+  for (const char* id : {"a", "bb", "ccc"}) EXPECT_EQ(call("kept", id, "append", id), id);
+  shardbus_condition longer{"n", ">", bytes("\x01")};
+  const shardbus_query query{sizeof query, "kept", &longer, 1, "n", 1, 1, kPatienceMs};
+  shardbus_rows* rows = nullptr;
+  ASSERT_EQ(shardbus_rows_open(caller, &query, &rows), shardbus_ok);
+  std::vector<std::string> found;
+  for (const shardbus_row* row = nullptr;
+       shardbus_rows_next(rows, &row) == shardbus_ok && row != nullptr;)
+    found.push_back(text(row->id) + text(row->view));
+  shardbus_rows_free(rows);
+  EXPECT_THAT(found, testing::ElementsAre("ccc\x81\xa1n\x03", "bb\x81\xa1n\x02"));
+  longer.value = bytes("\xa5z");
+  EXPECT_EQ(shardbus_rows_open(caller, &query, &rows), shardbus_errc_invalid_argument);
 }
 
 TEST(CApiErrors, HaveTheirCause) {

@@ -22,6 +22,11 @@ extern "C" {
 #endif
 #pragma GCC visibility push(default)
 
+typedef struct shardbus_bytes {
+  const char* data;  // may be null if size is 0
+  size_t size;
+} shardbus_bytes;
+
 // --- errors ---
 
 // A newer node may send numbers that this header lacks.
@@ -44,13 +49,14 @@ const char* shardbus_last_error(void);
 const char* shardbus_last_error_cause(void);
 // Within a shardbus_reply_callback, the cause of its error, or ""; valid during the callback.
 const char* shardbus_reply_cause(void);
+// If this thread's last failed call was `rejected`: the rejection's name, and its details as one
+// MessagePack value. Otherwise both are empty. Valid until the thread's next failed call.
+const char* shardbus_last_rejection(void);
+shardbus_bytes shardbus_last_rejection_details(void);
+// Those details within a shardbus_reply_callback, whose `result` is the name.
+shardbus_bytes shardbus_reply_details(void);
 
 // --- calling entities ---
-
-typedef struct shardbus_bytes {
-  const char* data;  // may be null if size is 0
-  size_t size;
-} shardbus_bytes;
 
 // Sends messages. It is borrowed from a node, a client or a context, and valid as long as that.
 typedef struct shardbus_caller shardbus_caller;
@@ -92,6 +98,63 @@ shardbus_errc shardbus_enqueue_async(shardbus_caller* caller, const shardbus_mes
 // Valid until the buffer is freed. Both take null.
 shardbus_bytes shardbus_buffer_bytes(const shardbus_buffer* buffer);
 void shardbus_buffer_free(shardbus_buffer* buffer);
+
+// --- watches and queries; both may outlive their node or client ---
+
+// Follows the result of a read-only method (lib/docs/watches.md).
+typedef struct shardbus_watch shardbus_watch;
+
+// Copies the type, id, method and payload. Nothing is sent before the first `next`.
+shardbus_errc shardbus_watch_open(shardbus_caller* caller, const shardbus_message* read,
+                                  shardbus_watch** out);
+// Gives the current value the first time, and then waits for one that differs. Only one call may
+// wait at a time. `timeout_ms` 0 is no limit. Errors: timeout and would_deadlock leave the watch
+// usable; all others end it, such as invalid_argument for a method that is not read-only.
+shardbus_errc shardbus_watch_next(shardbus_watch* watch, uint32_t timeout_ms,
+                                  shardbus_buffer** out);
+// Calls `done` instead of waiting, unless it returns an error.
+shardbus_errc shardbus_watch_next_async(shardbus_watch* watch, shardbus_reply_callback done,
+                                        void* user);
+// Ends the watch, and a `next` that waits, with `cancelled`.
+shardbus_errc shardbus_watch_cancel(shardbus_watch* watch);
+// Cancels and frees it. No other thread may be using it. Takes null.
+void shardbus_watch_free(shardbus_watch* watch);
+
+typedef struct shardbus_condition {
+  const char* field;     // such as "seats.free"
+  const char* op;        // = != < <= > >=
+  shardbus_bytes value;  // one MessagePack scalar
+} shardbus_condition;
+
+// Of the stored views of a durable type (lib/docs/views.md). Only `type` is required.
+typedef struct shardbus_query {
+  size_t size;
+  const char* type;
+  const shardbus_condition* where;  // all must hold
+  size_t where_count;
+  const char* order_by;  // a field; by default the id
+  uint32_t descending;
+  uint32_t page_size;   // 1 to 1000 rows; default 1000
+  uint64_t timeout_ms;  // for each page; default 5000
+} shardbus_query;
+
+typedef struct shardbus_row {
+  shardbus_bytes id;
+  shardbus_bytes view;  // a MessagePack map
+} shardbus_row;
+
+// The result of a query. Threads: one at a time.
+typedef struct shardbus_rows shardbus_rows;
+
+// Nothing is sent before the first row is read.
+shardbus_errc shardbus_rows_open(shardbus_caller* caller, const shardbus_query* query,
+                                 shardbus_rows** out);
+// Waits for the next row, which is null after the last one. It belongs to `rows`, and is valid
+// until the next call. Errors: those of an ask, invalid_argument (also if the type has no view).
+// After an error, the next call tries the same page again.
+shardbus_errc shardbus_rows_next(shardbus_rows* rows, const shardbus_row** row);
+// Takes null.
+void shardbus_rows_free(shardbus_rows* rows);
 
 // --- clients ---
 
@@ -208,6 +271,12 @@ typedef struct shardbus_entity_type {
   // After `load`; and before `save`, with a shardbus_stop_* reason.
   shardbus_errc (*on_activate)(void* entity, shardbus_context* context);
   shardbus_errc (*on_deactivate)(void* entity, shardbus_context* context, int reason);
+
+  // The methods that change nothing, and can be watched; a null pointer ends the list.
+  const char* const* read_only_methods;
+  // Gives what queries see of a durable entity to shardbus_set_result, as a MessagePack map.
+  // Without a result, they do not see the entity.
+  shardbus_errc (*view)(void* entity, shardbus_context* context);
 } shardbus_entity_type;
 
 // Errors: config_mismatch (the cluster has other settings for the type), exhausted, stopped.
@@ -218,10 +287,14 @@ shardbus_errc shardbus_node_ensure_hosted(shardbus_node* node, const shardbus_en
 
 // Notes why the callback fails, and returns `code`. `text` is optional.
 shardbus_errc shardbus_fail(shardbus_context* context, shardbus_errc code, const char* text);
+// In `handle`, return its result to refuse the message with `rejected`, and roll a durable entity
+// back. `name` has 1 to 128 bytes of UTF-8, and `details` is empty or one MessagePack value of at
+// most 64 KiB. Otherwise the result is handler_failed.
+shardbus_errc shardbus_reject(shardbus_context* context, const char* name, shardbus_bytes details);
 // Copies the reply or the saved state, which counts if the callback succeeds.
 shardbus_errc shardbus_set_result(shardbus_context* context, shardbus_bytes result);
 
-// The rest is not for `save`, `load` and `apply`: there it gives nothing, or invalid_argument.
+// The rest gives nothing, or invalid_argument, in `save`, `load`, `apply` and `view`.
 shardbus_bytes shardbus_entity_id(const shardbus_context* context);
 shardbus_caller* shardbus_context_caller(shardbus_context* context);
 // Deactivates the entity after this handler.
@@ -231,6 +304,8 @@ shardbus_errc shardbus_passivate(shardbus_context* context);
 shardbus_errc shardbus_keep_port(shardbus_context* context, shardbus_port** out);
 // Answers with a reply, or with an error and its text, and frees the port in any case.
 shardbus_errc shardbus_port_answer(shardbus_port* port, shardbus_errc code, shardbus_bytes result);
+// The same with a rejection, which rolls nothing back once the handler has returned.
+shardbus_errc shardbus_port_reject(shardbus_port* port, const char* name, shardbus_bytes details);
 
 // Tells the entity `method` after a delay, and replaces its timer of the same name.
 typedef struct shardbus_timer {
