@@ -32,6 +32,7 @@ if(SHARDBUS_BUILD_TESTS)
   shardbus_require_package(GTest "libgtest-dev and libgmock-dev")
   shardbus_require_package(benchmark libbenchmark-dev)
   shardbus_require_package(rapidcheck librapidcheck-dev)
+  shardbus_require_header(SHARDBUS_ASIO_INCLUDE_DIR asio.hpp asio libasio-dev)
 endif()
 shardbus_stop_if_missing()
 

@@ -31,6 +31,7 @@ tests   libgmock-dev        header:gmock/gmock.h
 tests   libbenchmark-dev    header:benchmark/benchmark.h
 tests   librapidcheck-dev   header:rapidcheck.h
 tests   libsodium-dev       header:sodium.h
+tests   libasio-dev         header:asio.hpp
 tests   python3-pytest      python:pytest
 tests   python3-pip         python:pip
 observe python3-prometheus-client python:prometheus_client
@@ -92,6 +93,7 @@ full    maven               command:mvn
 full    zsh                 program:zsh
 full    fish                program:fish
 full    spin                program:spin
+full    abigail-tools       program:abidiff
 full    valgrind            program:valgrind
 full    pgbouncer           program:pgbouncer
 full    libcpp-httplib-dev  header:httplib.h

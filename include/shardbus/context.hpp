@@ -57,6 +57,7 @@ class SHARDBUS_EXPORT Context {
     return detail::SleepAwaiter(delay);
   }
   // Runs `work()` on another thread (NodeOptions::blocking_threads); gives its value or rethrows.
+  // Throws ResultError(exhausted) if there is no such thread and none can start.
   template <class Work>
   auto blocking(Work&& work) const {
     using Awaiter = detail::BlockingAwaiter<std::decay_t<Work>>;
@@ -112,11 +113,19 @@ class SHARDBUS_EXPORT Context {
   // read-only handler, or after `erase`. Throws ResultError for an event that the entity cannot
   // apply.
   template <class E>
-  void emit(const E& event) const {
+  void emit_event(const E& event) const {
     constexpr EmittedType kType{detail::cpp_name<E>(), detail::Named<E> || std::is_enum_v<E>,
                                 detail::macro_owner_name<E>()};
     emit_typed(kType, std::string(detail::pack_stored(event)));
   }
+#pragma push_macro("emit")
+#undef emit
+  // The usual name of `emit_event`, which a program cannot use beside Qt's macro `emit`.
+  template <class E>
+  void emit(const E& event) const {
+    emit_event(event);
+  }
+#pragma pop_macro("emit")
   void emit_bytes(std::string event) const;
   // How many events or changes of state the entity has had. An erase counts as one.
   [[nodiscard]] std::uint64_t revision() const;

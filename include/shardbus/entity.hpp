@@ -12,6 +12,7 @@
 #include <exception>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -20,6 +21,7 @@
 
 #include "shardbus/codec.hpp"
 #include "shardbus/entity_ref.hpp"
+#include "shardbus/factory.hpp"
 #include "shardbus/methods.hpp"
 #include "shardbus/reply_port.hpp"
 #include "shardbus/type_options.hpp"
@@ -93,8 +95,10 @@ struct TypedBehaviour {
 template <class T>
 class TypedEntity : public Entity {
  public:
-  TypedEntity(std::shared_ptr<const TypedBehaviour<T>> type, const Context& context)
-      : type_(std::move(type)), entity_(make(context)) {}
+  template <class Factory>
+  TypedEntity(std::shared_ptr<const TypedBehaviour<T>> type, const Factory& factory,
+              const Context& context)
+      : type_(std::move(type)), entity_(make_object<T>(factory, context)) {}
 
   void handle(Delivery& delivery) override {
     for (const Dispatch<T>& method : type_->methods) {
@@ -180,13 +184,6 @@ class TypedEntity : public Entity {
       return error.status();
     }
   }
-  static T make(const Context& context) {
-    if constexpr (std::is_constructible_v<T, const Context&>) {
-      return T(context);
-    } else {
-      return T();
-    }
-  }
   std::shared_ptr<const TypedBehaviour<T>> type_;
   T entity_;
 };
@@ -236,12 +233,23 @@ void describe_storage(EntityType& type) {
   }
 }
 
+template <class T>
+void note_repeated_names(const std::vector<Dispatch<T>>& methods,
+                         std::vector<std::string>& warnings) {
+  std::set<std::string_view> names;
+  for (const Dispatch<T>& method : methods) {
+    if (names.insert(method.options.name).second) continue;
+    warnings.push_back("the method " + method.options.name +
+                       " is bound twice, and only one handler runs; give each its own name");
+  }
+}
+
 }  // namespace detail
 
-// Describes entity type `name` run by T with the given methods. T is default constructible, or
-// constructible from `const Context&`.
-template <class T, class... M>
-EntityType entity_type(std::string name, TypeOptions options, Method<M>... methods) {
+// Describes entity type `name`, run by the T that `factory` makes, with the given methods.
+template <class T, FactoryOf<T> Factory, class... M>
+EntityType entity_type(std::string name, TypeOptions options, Factory factory,
+                       Method<M>... methods) {
   EntityType type{std::move(name), std::move(options), {}};
   detail::describe_storage<T>(type);
   if (type.options.view && !detail::HasView<T>) {
@@ -251,13 +259,14 @@ EntityType entity_type(std::string name, TypeOptions options, Method<M>... metho
   }
   auto shared = std::make_shared<const detail::TypedBehaviour<T>>(detail::TypedBehaviour<T>{
       {detail::bind_method<T>(methods)...}, type.saves, type.options.strict_state});
-  type.create = [shared](const Context& context) -> std::unique_ptr<Entity> {
+  type.create = [shared, make = std::make_shared<const Factory>(std::move(factory))](
+                    const Context& context) -> std::unique_ptr<Entity> {
     if constexpr (detail::DeclaresState<T>) {
       static const bool kPatched = detail::has_map_field(detail::shape_of<decltype(T::state)>());
       if (kPatched && shared->saves)
-        return std::make_unique<detail::PatchedEntity<T>>(shared, context);
+        return std::make_unique<detail::PatchedEntity<T>>(shared, *make, context);
     }
-    return std::make_unique<detail::TypedEntity<T>>(shared, context);
+    return std::make_unique<detail::TypedEntity<T>>(shared, *make, context);
   };
   for (const detail::Dispatch<T>& method : shared->methods) {
     const MethodOptions& how = method.options;
@@ -266,6 +275,7 @@ EntityType entity_type(std::string name, TypeOptions options, Method<M>... metho
   }
   type.hooks = detail::HasActivationHook<T> || detail::HasDeactivationHook<T>;
   detail::note_unused_hooks<T>(type.warnings);
+  detail::note_repeated_names(shared->methods, type.warnings);
   ((detail::DropsItsResult<T, detail::BindingOf<M>>
         ? type.warnings.push_back(
               "what the handler of " + methods.name +
@@ -273,6 +283,13 @@ EntityType entity_type(std::string name, TypeOptions options, Method<M>... metho
         : void()),
    ...);
   return type;
+}
+
+// The same for a T that is default constructible, or constructible from `const Context&`.
+template <class T, class... M>
+EntityType entity_type(std::string name, TypeOptions options, Method<M>... methods) {
+  return entity_type<T>(std::move(name), std::move(options), construct_with(),
+                        std::move(methods)...);
 }
 
 }  // namespace shardbus

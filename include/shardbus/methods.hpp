@@ -97,6 +97,11 @@ SHARDBUS_EXPORT Status check_keys(std::string_view payload, std::string_view kno
 template <class B>
 Result<typename B::Message> decode_message(std::optional<msgpack::zone>& zone,
                                            std::string_view payload) {
+  if constexpr (!FieldlessMessage<typename B::Message>) {
+    // An ask without a message sends an empty map, where a tell sends nil.
+    if (payload == "\x80" && !unpack_into<typename B::Message>(zone, payload)) [[unlikely]]
+      payload = pack_nothing();
+  }
   if constexpr (B::kStrict) {
     // Packing reveals the keys that the type has. It uses up reply ports, so it gets its own copy.
     const auto copy = unpack_into<typename B::Message>(zone, payload);

@@ -18,9 +18,8 @@ namespace shardbus {
 // `leave()` first for that).
 //
 // Threads: all calls are safe from any; only those that wait (`wait_ready`, `leave`, `stop`, the
-// destructor) not from one that is inside a callback or handler: it would wait for itself. A node
-// has a thread that polls, a control thread, and ZeroMQ's; all block signals. Make it after any
-// fork().
+// destructor) not from one that is inside a callback or handler: it would wait for itself.
+// lib/docs/process.md describes its own threads, signals and fork().
 class SHARDBUS_EXPORT Node {
  public:
   // Binds the addresses, starts the threads, and begins to join; returns without waiting for that.
@@ -47,6 +46,16 @@ class SHARDBUS_EXPORT Node {
   Status host(std::string name, TypeOptions options, Method<M>... methods) {
     return host(entity_type<T>(std::move(name), std::move(options), std::move(methods)...));
   }
+  // The same with `construct_with(arguments...)` or a function that returns a T; see factory.hpp.
+  template <class T, FactoryOf<T> Factory, class... M>
+  Status host(std::string name, Factory factory, Method<M>... methods) {
+    return host(entity_type<T>(std::move(name), {}, std::move(factory), std::move(methods)...));
+  }
+  template <class T, FactoryOf<T> Factory, class... M>
+  Status host(std::string name, TypeOptions options, Factory factory, Method<M>... methods) {
+    return host(entity_type<T>(std::move(name), std::move(options), std::move(factory),
+                               std::move(methods)...));
+  }
   // As `host`, but if this node hosts the type already with the same options, it succeeds and
   // changes nothing. Code cannot be compared, so the first class or factory stays in use. Errors:
   // those of `host`; config_mismatch if the options differ.
@@ -59,6 +68,17 @@ class SHARDBUS_EXPORT Node {
   Status ensure_hosted(std::string name, TypeOptions options, Method<M>... methods) {
     return ensure_hosted(
         entity_type<T>(std::move(name), std::move(options), std::move(methods)...));
+  }
+  template <class T, FactoryOf<T> Factory, class... M>
+  Status ensure_hosted(std::string name, Factory factory, Method<M>... methods) {
+    return ensure_hosted(
+        entity_type<T>(std::move(name), {}, std::move(factory), std::move(methods)...));
+  }
+  template <class T, FactoryOf<T> Factory, class... M>
+  Status ensure_hosted(std::string name, TypeOptions options, Factory factory,
+                       Method<M>... methods) {
+    return ensure_hosted(entity_type<T>(std::move(name), std::move(options), std::move(factory),
+                                        std::move(methods)...));
   }
 
   // Address of an entity anywhere in the cluster.

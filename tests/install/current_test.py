@@ -17,7 +17,7 @@ pytestmark = pytest.mark.skipif(not shutil.which("micromamba"), reason="it needs
 TOOLS, BUILD = SOURCE / "build/current/tools", SOURCE / "build/current/build"
 PACKAGES = """gcc gxx>=15 cmake>=4 ninja pkg-config zeromq cppzmq msgpack-cxx tsl_robin_map
     libsqlite libpq zlib cli11 tomlplusplus nlohmann_json libmicrohttpd gnutls libcurl
-    prometheus-cpp gtest gmock benchmark rapidcheck libsodium"""
+    prometheus-cpp gtest gmock benchmark rapidcheck libsodium asio"""
 ENVIRONMENT = environment(PATH=f"{TOOLS}/bin:{os.environ['PATH']}", CC=f"{TOOLS}/bin/gcc",
                           CXX=f"{TOOLS}/bin/g++", CMAKE_PREFIX_PATH=str(TOOLS), LD_LIBRARY_PATH="",
                           PKG_CONFIG_LIBDIR=f"{TOOLS}/lib/pkgconfig", CCACHE_DISABLE="1")
