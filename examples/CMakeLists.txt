@@ -8,3 +8,13 @@ foreach(example IN ITEMS counter chat_room host shop bank)
   set_source_files_properties(${example}/${example}.cpp PROPERTIES COMPILE_OPTIONS
                               -Wno-pedantic)
 endforeach()
+
+find_path(SHARDBUS_ASIO_INCLUDE_DIR asio/experimental/awaitable_operators.hpp)
+if(SHARDBUS_ASIO_INCLUDE_DIR)
+  add_executable(example_telemetry telemetry/server.cpp)
+  target_include_directories(example_telemetry SYSTEM PRIVATE ${SHARDBUS_ASIO_INCLUDE_DIR})
+  target_link_libraries(example_telemetry PRIVATE shardbus::shardbus shardbus_flags)
+  shardbus_compile_quickly(example_telemetry)
+else()
+  message(STATUS "shardbus: the telemetry example needs asio (Debian package: libasio-dev)")
+endif()

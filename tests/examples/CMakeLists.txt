@@ -5,7 +5,11 @@ if(SHARDBUS_BUILD_EXAMPLES)
   shardbus_python_test(examples all SCRIPT examples_test.py ARGS -m "not full"
                        NEEDS example_counter example_host)
   shardbus_python_test(examples larger SCRIPT examples_test.py ARGS -m full FULL
-                       NEEDS example_chat_room example_shop example_bank)
+                       NEEDS example_chat_room example_shop example_bank example_telemetry)
+  add_executable(telemetry_test ${PROJECT_SOURCE_DIR}/examples/telemetry/telemetry_test.cpp)
+  target_link_libraries(telemetry_test PRIVATE shardbus::shardbus shardbus_flags GTest::gtest_main)
+  shardbus_compile_as_test(telemetry_test)
+  shardbus_command_test(examples telemetry COMMAND telemetry_test)
   # The program of the README listens on the default port.
   set_tests_properties(examples.all PROPERTIES RESOURCE_LOCK default_port)
 endif()

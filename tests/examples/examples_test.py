@@ -1,5 +1,6 @@
 """Runs every example."""
 
+import socket
 import subprocess
 import sys
 
@@ -88,3 +89,29 @@ def test_durable_cart_survives_the_kill_of_worker_and_broker(cluster, tmp_path):
     assert ask_and_kill("add", '{"name": "jam"}') == {"tea": 2, "jam": 1}
     assert ask_and_kill("discard") is None
     assert ask_and_kill("get") == {}
+
+
+@pytest.mark.full
+def test_telemetry_keeps_its_totals_and_stops_with_a_watcher(tmp_path):
+    def send(line):
+        with socket.create_connection(("127.0.0.1", port), timeout=30) as connection:
+            connection.sendall(line.encode() + b"\n")
+            return connection.makefile()
+
+    for start in (0, 30):
+        with subprocess.Popen([BIN / "example_telemetry", f"sqlite:{tmp_path}/a.db", "0"],
+                              stdout=subprocess.PIPE, text=True, env=environment()) as server:
+            try:
+                port = int(server.stdout.readline().rpartition(":")[2])
+                send("watch mill").close()
+                totals = send("watch mill")
+                assert int(totals.readline()) == start
+                for counter, answer in ((500 + start, "ok"), (20, "rejected: implausible"),
+                                        (-1, "usage"), (530 + start, "ok")):
+                    with send(f"report m1 mill {counter}") as answers:
+                        assert answers.readline().startswith(answer)
+                assert int(totals.readline()) == start + 30
+            finally:
+                server.terminate()
+            assert server.wait(30) == 0
+            totals.close()
