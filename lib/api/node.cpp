@@ -24,6 +24,7 @@ class Node::Impl {
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
+  [[nodiscard]] bool inherited() const { return core->inherited(); }
 
   std::shared_ptr<runtime::NodeCore> core;
   std::shared_ptr<Messenger> messenger;
@@ -34,7 +35,7 @@ class Node::Impl {
 Result<Node> Node::start(NodeOptions options) {
   auto core = runtime::NodeCore::start(std::move(options));
   if (!core) return core.error();
-  return Node(std::make_shared<Impl>(std::move(*core)));
+  return Node(transport::make_fork_safe<Impl>(std::move(*core)));
 }
 
 Node::Node(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}

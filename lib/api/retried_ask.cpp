@@ -16,7 +16,7 @@ namespace {
 constexpr milliseconds kLongestAsk{wire::kTimeLeftMsMax};
 
 std::string new_operation_id() {
-  std::mt19937_64& random = retry_random();
+  RetryRandom& random = retry_random();
   std::string id(15, '\0');  // the most that a std::string holds without allocating
   for (char& byte : id) byte = static_cast<char>(random());
   return id;

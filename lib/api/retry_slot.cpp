@@ -49,8 +49,8 @@ std::unique_ptr<RetrySlot::State> take_idle_slot() {
 
 }  // namespace
 
-std::mt19937_64& retry_random() {
-  thread_local std::mt19937_64 random;
+RetryRandom& retry_random() {
+  thread_local RetryRandom random;
   thread_local std::uint32_t seeded_in = 0;
   if (const std::uint32_t now = slot_pool().process; std::exchange(seeded_in, now) != now) {
     std::random_device entropy;

@@ -9,8 +9,11 @@
 
 namespace shardbus::detail {
 
+// Its state is small, because `dlopen` has little room for thread-local variables.
+using RetryRandom = std::ranlux48_base;
+
 // Seeded for each thread, and again in a forked child, which must not repeat its parent's ids.
-std::mt19937_64& retry_random();
+RetryRandom& retry_random();
 
 // Guarantees that the slot's next id is not used before this object ends. Threads: any.
 class RetrySlot {

@@ -99,7 +99,7 @@ Result<std::shared_ptr<ClientCore>> ClientCore::connect(const ClientOptions& opt
     keys = std::move(*loaded);
   }
   if (Status free = transport::require_descriptors(kDescriptorsToConnect); !free) return free;
-  auto core = std::make_shared<ClientCore>(normal, std::move(keys));
+  auto core = transport::make_fork_safe<ClientCore>(normal, std::move(keys));
   Status usable = core->wait_usable(options.connect_timeout);
   if (!usable) return usable;
   flush_at_exit(core);
@@ -150,7 +150,7 @@ Status ClientCore::wait_usable(milliseconds timeout) {
 Status ClientCore::tell(const Outgoing& message) {
   const transport::Fault fault = transport::fault_of(message);
   if (fault != transport::Fault::none) return transport::explain(fault, message);
-  if (stopped_.load()) return Status(Errc::stopped);
+  if (stopped_.load()) return fork_.stopped_error();
   if (!told_.load(std::memory_order_relaxed)) told_ = true;
   Status refusal;
   const auto tell = [&] {
@@ -172,7 +172,7 @@ void ClientCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallbac
     const Status why = transport::explain(fault, message, timeout);
     return done({why.code(), why.text(), {}});
   }
-  if (stopped_.load()) return done({Errc::stopped, {}, {}});
+  if (stopped_.load()) return done(ReplyView::of(fork_.stopped_error()));
   if (message.stop != nullptr && message.stop->stop_possible()) {
     const auto plane = [this]() -> ClientPlane& { return plane_; };
     if (!transport::ask_cancellably(reactor_, plane, message, timeout, done))
@@ -184,6 +184,7 @@ void ClientCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallbac
 }
 
 Result<std::string> ClientCore::ask_and_wait(const Outgoing& message, milliseconds timeout) {
+  if (inherited()) return fork_.stopped_error();
   if (transport::Reactor::inside_pass()) {
     return Status(Errc::would_deadlock,
                   "use the callback or awaitable form inside handlers and callbacks");
@@ -207,6 +208,7 @@ void ClientCore::stop(Patience timeout) {
 }
 
 void ClientCore::halt(Patience timeout) {
+  if (inherited()) return;
   const std::lock_guard lock(halting_);  // who comes second waits for the end, too
   if (stopped_.exchange(true)) return;
   (void)wait_read(timeout);  // what a closed socket leaves may be lost on its way
@@ -261,7 +263,7 @@ void ClientCore::check_flushes() {
 
 Status ClientCore::flush(Patience timeout, Losses losses) {
   if (inside_callback()) return {Errc::would_deadlock, "flush() inside a callback or handler"};
-  if (stopped()) return Status(Errc::stopped);
+  if (stopped()) return fork_.stopped_error();
   const std::shared_ptr<Flush> flush = wait_read(timeout);
   if (flush == nullptr) {
     return {Errc::timeout,

@@ -13,6 +13,7 @@
 #include "shardbus/options.hpp"
 #include "transport/context.hpp"
 #include "transport/dealers.hpp"
+#include "transport/fork_guard.hpp"
 #include "transport/reactor.hpp"
 
 namespace shardbus::client {
@@ -42,6 +43,7 @@ class ClientCore final : public Messenger,
   // Throws std::logic_error within a callback.
   void stop(Patience timeout = {});
   [[nodiscard]] bool stopped() const { return stopped_.load(); }
+  [[nodiscard]] bool inherited() const { return fork_.inherited(); }
   // True within a callback: `stop` would wait for it.
   [[nodiscard]] static bool inside_callback() { return transport::Reactor::inside_pass(); }
 
@@ -87,6 +89,7 @@ class ClientCore final : public Messenger,
   std::atomic<bool> told_{false};
   std::mutex halting_;
   std::atomic<bool> stopped_{false};
+  transport::ForkGuard fork_{stopped_};
 };
 
 }  // namespace shardbus::client

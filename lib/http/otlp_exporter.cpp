@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/guarded_log.hpp"
 #include "http/collector.hpp"
 #include "http/gateway/json.hpp"
 #include "http/otlp_encoding.hpp"
@@ -156,6 +157,7 @@ class OtlpExporter::Impl {
 };
 
 Result<OtlpExporter> OtlpExporter::start(OtlpOptions options) {
+  options.log = guarded_log(std::move(options.log));
   const auto address = http::parse_collector(options.endpoint);
   if (!address) return address.error();
   for (const auto& [name, value] : options.headers) {

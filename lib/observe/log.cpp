@@ -7,6 +7,7 @@
 #include <ctime>
 #include <utility>
 
+#include "base/guarded_log.hpp"
 #include "wire/text.hpp"
 
 namespace shardbus::observe {
@@ -57,7 +58,7 @@ void to_stderr(LogLevel level, std::string_view event, std::string_view text) {
 }  // namespace
 
 Log::Log(LogSink sink, std::string who)
-    : sink_(sink ? std::move(sink) : LogSink(to_stderr)), who_(std::move(who)) {}
+    : sink_(sink ? guarded_log(std::move(sink)) : LogSink(to_stderr)), who_(std::move(who)) {}
 
 void Log::write(LogLevel level, std::string_view event, std::string_view text) {
   std::string line = who_ + " " + std::string(text);

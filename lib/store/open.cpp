@@ -1,5 +1,6 @@
 #include <random>
 
+#include "base/guarded_log.hpp"
 #include "shardbus/store_backup.hpp"
 #include "shardbus/store_repair.hpp"
 #include "store/databases/routed.hpp"
@@ -102,6 +103,7 @@ Status check_store_url(std::string_view url) {
 Result<std::shared_ptr<Store>> open_store(const StoreOptions& options, const std::string& cluster,
                                           StoreAccess access, [[maybe_unused]] LogSink log) {
   if (options.custom) return options.custom;
+  log = guarded_log(std::move(log));
   try {
     const store::StoreUrl url = store::usable_url(options.url);
     const store::DriverOptions driver = store::checked_options(options, url, cluster, access);

@@ -1,3 +1,4 @@
+#include "base/guarded_log.hpp"
 #include "shardbus/store.hpp"
 #include "store/remember_file.hpp"
 #include "store/remember_memory.hpp"
@@ -21,7 +22,7 @@ Result<std::shared_ptr<RememberStore>> open_remember_store(const RememberOptions
             "'; use file:DIRECTORY or memory, or leave it out to use the node's database");
   }
   return remember_files::open_directory(url.substr(kScheme.size()), cluster, options.fsync,
-                                        std::move(log));
+                                        guarded_log(std::move(log)));
 }
 
 }  // namespace shardbus

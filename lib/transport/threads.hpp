@@ -1,4 +1,4 @@
-// Threads of the library: named, and deaf to signals, which belong to the host process.
+// Threads of the library: named, and deaf to the signals that are sent to the process.
 #pragma once
 
 #include <pthread.h>
@@ -18,6 +18,9 @@ std::thread start_thread(const char* name, F run) {
   } before;
   sigset_t all;
   sigfillset(&all);
+  // If a thread causes a signal that it blocks, the process dies without running its handler.
+  for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT})
+    sigdelset(&all, fault);
   pthread_sigmask(SIG_SETMASK, &all, &before.mask);
   return std::thread([name, run = std::move(run)]() mutable {
     pthread_setname_np(pthread_self(), name);

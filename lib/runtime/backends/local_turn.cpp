@@ -282,6 +282,7 @@ void LocalTurn::wake_after(std::chrono::nanoseconds delay, std::coroutine_handle
 }
 
 void LocalTurn::run_blocking(UniqueFunction<void()> work, std::coroutine_handle<> task) {
+  gate_.node().prepare_blocking().check();  // the handler's `co_await` throws it
   report_.waits.push_back(
       {task, {}, std::move(work), durable ? TurnWork::of(environment_).get() : nullptr});
 }

@@ -14,6 +14,7 @@ class NodeMessenger : public Messenger {
   virtual Status keep_tell(const Outgoing& message) { return tell(message); }
   // The defaults suit a single thread that is always inside a pass.
   virtual void run_in_pass(UniqueFunction<void()> work) { work(); }
+  virtual Status prepare_blocking() { return {}; }
   virtual void run_blocking(UniqueFunction<void()> work) { work(); }
   // One at a time, and never behind the application's blocking work.
   virtual void run_store_call(UniqueFunction<void()> work) { work(); }

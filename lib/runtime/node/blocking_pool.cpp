@@ -24,9 +24,22 @@ void BlockingPool::post(UniqueFunction<void()> work) {
   queue_.push_back(std::move(work));
   signal_.notify_one();
   if (busy_ + queue_.size() <= threads_.size() || threads_.size() >= threads_max_) return;
+  (void)add_thread();  // or the work waits for an existing one
+}
+
+Status BlockingPool::prepare() {
+  const std::lock_guard lock(mutex_);
+  return stopping_ || !threads_.empty() ? Status() : add_thread();
+}
+
+Status BlockingPool::add_thread() {
   try {
     threads_.push_back(transport::start_thread("sb-blocking", [this] { run(); }));
-  } catch (const std::system_error&) {  // the work waits for an existing thread, or the next post
+    return {};
+  } catch (const std::system_error& error) {
+    return {Errc::exhausted, std::string("no thread for blocking work could start (") +
+                                 error.what() +
+                                 "); raise the process's limits of threads and memory"};
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include "runtime/shared/pool_use.hpp"
 #include "shardbus/function.hpp"
+#include "shardbus/status.hpp"
 
 namespace shardbus::runtime {
 
@@ -20,6 +21,9 @@ class BlockingPool {
   BlockingPool(const BlockingPool&) = delete;
   BlockingPool& operator=(const BlockingPool&) = delete;
 
+  // Makes sure that it has a thread, without which `post` may never run its work. Errors:
+  // exhausted.
+  Status prepare();
   void post(UniqueFunction<void()> work);
   // Finishes what runs and drops what waits. Not from one of its threads.
   void stop();
@@ -29,6 +33,7 @@ class BlockingPool {
   [[nodiscard]] static bool inside();
 
  private:
+  Status add_thread();
   void run();
 
   const std::size_t threads_max_;

@@ -69,7 +69,7 @@ Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
                   "tracing.sample_ratio is " + std::to_string(ratio) + "; allowed: 0 to 1");
   }
   if (Status free = transport::require_descriptors(kDescriptorsToStart); !free) return free;
-  auto core = std::make_shared<NodeCore>(std::move(options));
+  auto core = transport::make_fork_safe<NodeCore>(std::move(options));
   Status opened = core->open();
   if (!opened) return opened;
   return core;
@@ -149,7 +149,7 @@ Status NodeCore::open_stores() {
   if (remembered_ == nullptr && store_ != nullptr) remembered_ = store_->remember_store();
   options_.store.custom = borrowed(store_);
   options_.remember.custom = borrowed(remembered_);
-  return {};
+  return remembered_ == nullptr ? Status() : store_calls_.prepare();
 }
 
 void NodeCore::close_stores() {
@@ -290,6 +290,7 @@ void NodeCore::renew(const NodeInfo& self) {
 
 // Logged too, because a program that ignores the status would only see no_such_type later.
 Status NodeCore::host(EntityType type, bool may_repeat) {
+  if (inherited()) return fork_.stopped_error();
   const std::string name = type.name.substr(0, wire::kTypeBytesMax);
   const std::string subject = "type=" + name + " ";
   for (const std::string& warning : type.warnings)
@@ -302,7 +303,7 @@ Status NodeCore::host(EntityType type, bool may_repeat) {
 Status NodeCore::try_host(EntityType type, bool may_repeat) {
   Status valid = transport::validate(type);
   if (!valid) return valid;
-  if (stopped_.load()) return Status(Errc::stopped);
+  if (stopped_.load()) return fork_.stopped_error();
   bool repeats = false;
   {
     const std::lock_guard lock(hosted_mutex_);
@@ -372,7 +373,7 @@ std::chrono::system_clock::time_point NodeCore::app_time() const {
 Status NodeCore::tell(const Outgoing& message) {
   const transport::Fault fault = transport::fault_of(message);
   if (fault != transport::Fault::none) return transport::explain(fault, message);
-  if (refuses_calls()) return Status(Errc::stopped);
+  if (refuses_calls()) return fork_.stopped_error();
   Errc outcome = Errc::ok;
   const auto tell = [&](DataPlane& plane) {
     outcome = plane.tell(message);
@@ -400,7 +401,7 @@ void NodeCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallback 
     const Status why = transport::explain(fault, message, timeout);
     return done({why.code(), why.text(), {}});
   }
-  if (refuses_calls()) return done({Errc::stopped, {}, {}});
+  if (refuses_calls()) return done(ReplyView::of(fork_.stopped_error()));
   if (message.stop != nullptr && message.stop->stop_possible()) {
     const auto plane = [this]() -> DataPlane& { return link_->plane(); };
     if (!transport::ask_cancellably(*link_, plane, message, timeout, done))
@@ -413,6 +414,7 @@ void NodeCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallback 
 }
 
 Result<std::string> NodeCore::ask_and_wait(const Outgoing& message, milliseconds timeout) {
+  if (inherited()) return fork_.stopped_error();
   if (transport::Reactor::inside_pass()) {
     return Status(Errc::would_deadlock,
                   "use the callback or awaitable form inside handlers and callbacks");
@@ -439,7 +441,7 @@ Status NodeCore::answer_by_right(const ReplyAddress& to, const ReplyView& reply)
 }
 
 Status NodeCore::answer_with(Answering how, const ReplyAddress& to, const ReplyView& reply) {
-  if (stopped_.load()) return Status(Errc::stopped);
+  if (stopped_.load()) return fork_.stopped_error();
   if (denies_delivery(reply.error)) {
     const std::string text = Status(reply.error, std::string(reply.text)).message();
     return answer_with(how, to, {Errc::handler_failed, text, {}});
@@ -458,7 +460,7 @@ Status NodeCore::answer_with(Answering how, const ReplyAddress& to, const ReplyV
 
 Status NodeCore::flush(milliseconds timeout) {
   if (!may_block()) return {Errc::would_deadlock, "flush() inside a callback or handler"};
-  if (stopped()) return Status(Errc::stopped);
+  if (stopped()) return fork_.stopped_error();
   const auto outcome = std::make_shared<std::promise<Status>>();
   std::future<Status> flushed = outcome->get_future();
   link_->run([outcome](DataPlane& plane) {
@@ -473,11 +475,12 @@ Status NodeCore::flush(milliseconds timeout) {
 
 Status NodeCore::reload_access() {
   if (!may_block()) return {Errc::would_deadlock, "reload_access() inside a callback or handler"};
-  if (stopped()) return Status(Errc::stopped);
+  if (stopped()) return fork_.stopped_error();
   return access_.reload(*link_, [this] { control_->close_revoked(); });
 }
 
 Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
+  if (inherited()) return fork_.stopped_error();
   if (transport::Reactor::inside_pass()) {
     return {Errc::would_deadlock, "wait_ready() inside a callback or handler"};
   }
@@ -489,6 +492,7 @@ Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
 }
 
 Status NodeCore::leave(milliseconds deadline) {
+  if (inherited()) return fork_.stopped_error();
   if (inside_callback()) return {Errc::would_deadlock, "leave() inside a callback or handler"};
   if (!stopped()) return leave_by(leave_deadline(deadline));
   (void)halt();  // another thread may still be stopping it
@@ -532,6 +536,7 @@ void NodeCore::stop() {
 }
 
 Status NodeCore::halt(const GracefulStop* leave) {
+  if (inherited()) return fork_.stopped_error();
   const std::lock_guard lock(halting_);  // who comes second waits for the end, too
   // A graceful stop has waited for its store already.
   if (leave == nullptr && remembered_ != nullptr && control_ != nullptr)

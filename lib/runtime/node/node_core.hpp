@@ -21,6 +21,7 @@
 #include "shardbus/entity.hpp"
 #include "shardbus/options.hpp"
 #include "transport/context.hpp"
+#include "transport/fork_guard.hpp"
 
 namespace shardbus::runtime {
 
@@ -42,6 +43,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   void run_in_pass(UniqueFunction<void()> work) override {
     if (!stopped()) link_->post(std::move(work));
   }
+  Status prepare_blocking() override { return blocking_.prepare(); }
   void run_blocking(UniqueFunction<void()> work) override { blocking_.post(std::move(work)); }
   void run_store_call(UniqueFunction<void()> work) override { store_calls_.post(std::move(work)); }
   [[nodiscard]] bool may_block() const override { return !transport::Reactor::inside_pass(); }
@@ -58,6 +60,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   // Throws std::logic_error within a callback or handler.
   void stop();
   [[nodiscard]] bool stopped() const { return stopped_.load(); }
+  [[nodiscard]] bool inherited() const { return fork_.inherited(); }
   // True within a callback or handler: `stop` would wait for it.
   [[nodiscard]] static bool inside_callback() {
     return transport::Reactor::inside_pass() || HandlerThreads::inside() || BlockingPool::inside();
@@ -105,6 +108,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   std::mutex halting_;
   Status halted_{Errc::stopped, "the node was stopped before its leave had ended"};  // by halting_
   std::atomic<bool> stopped_{false};
+  transport::ForkGuard fork_{stopped_};
   std::atomic<Senders> senders_{Senders::all};
 };
 

@@ -1,0 +1,47 @@
+#include "transport/fork_guard.hpp"
+
+#include <pthread.h>
+
+#include <mutex>
+#include <vector>
+
+namespace shardbus::transport {
+namespace {
+
+struct ForkGuards {
+  std::mutex mutex;
+  std::vector<ForkGuard*> all;
+};
+
+// It is never destroyed, because static nodes and clients end while the process exits.
+ForkGuards& fork_guards() {
+  static auto* const kGuards = new ForkGuards;
+  return *kGuards;
+}
+
+}  // namespace
+
+ForkGuard::ForkGuard(std::atomic<bool>& stopped) : stopped_(stopped) {
+  [[maybe_unused]] static const int kRegistered = ::pthread_atfork(
+      [] { fork_guards().mutex.lock(); }, [] { fork_guards().mutex.unlock(); }, on_child);
+  const std::lock_guard lock(fork_guards().mutex);
+  fork_guards().all.push_back(this);
+}
+
+ForkGuard::~ForkGuard() {
+  const std::lock_guard lock(fork_guards().mutex);
+  std::erase(fork_guards().all, this);
+}
+
+void ForkGuard::on_child() {
+  for (ForkGuard* const guard : fork_guards().all) guard->stopped_ = guard->inherited_ = true;
+  fork_guards().mutex.unlock();
+}
+
+Status ForkGuard::stopped_error() const {
+  if (!inherited_) return Status(Errc::stopped);
+  return {Errc::stopped,
+          "this node or client belongs to the parent process; make a new one after fork()"};
+}
+
+}  // namespace shardbus::transport
