@@ -36,7 +36,7 @@ std::vector<Option> gateway_options() {
        "How long a request to the gateway may take to arrive.", 100, kHourMs},
       {"gateway_idle_timeout", [](O& o) -> Field { return &o.gateway.idle_timeout; },
        "How long the gateway keeps a client that neither sends nor reads.", 100, kHourMs},
-      {"gateway_linger", [](O& o) -> Field { return &o.gateway.linger; },
+      {"gateway_linger", [](O& o) -> Field { return &o.gateway_linger; },
        "How long a stopping gateway waits for a request on its idle connections.", 1, kHourMs},
   };
 }
@@ -96,7 +96,7 @@ std::vector<AddressProblem> check_gateway_options(const DaemonOptions& options) 
 
 shardbus::Status GatewayPort::start(const shardbus::Node& node, const DaemonOptions& options) {
   if (options.gateway.listen.empty()) return {};
-  auto started = shardbus::Gateway::start(node, effective_gateway(options));
+  auto started = shardbus::Gateway::start(node, effective_gateway(options), options.gateway_linger);
   if (!started) return started.error();
   gateway_ = std::make_shared<shardbus::Gateway>(std::move(*started));
   url_ = gateway_->url();

@@ -34,6 +34,7 @@ struct DaemonOptions {
   std::string http_admin_token_file{};
   shardbus::TlsFiles http_tls{};
   shardbus::GatewayOptions gateway{.listen = ""};
+  shardbus::milliseconds gateway_linger = shardbus::kDefaultGatewayLinger;
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a

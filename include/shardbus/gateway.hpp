@@ -32,9 +32,9 @@ struct GatewayOptions {
   std::uint32_t client_rate = 0;
   std::uint64_t max_memory_bytes = 0;
   LogSink log{};  // told of denials and unsafe settings; empty: nobody is
-  // A closing gateway keeps idle connections until no request has come for this long.
-  milliseconds linger{1000};
 };
+
+inline constexpr milliseconds kDefaultGatewayLinger{1000};
 
 // Ownership: move-only. The destructor ends open requests and streams, within a second; call
 // `leave` or `close` first to finish them. It may outlive its node, and then answers 503.
@@ -44,6 +44,8 @@ class SHARDBUS_EXPORT Gateway {
  public:
   // Errors: address_in_use, exhausted, and those of `check`.
   static Result<Gateway> start(const Node& node, GatewayOptions options);
+  // When it closes, it keeps idle connections until no request has come for `linger`.
+  static Result<Gateway> start(const Node& node, GatewayOptions options, milliseconds linger);
   // Checks the options and their files without opening the port. Errors: bad_address,
   // invalid_argument, config_mismatch (built without toml++). The cause is the option's
   // name, and the text starts with it.

@@ -69,11 +69,13 @@ SHARDBUS_EXPORT Status check_tls(const TlsFiles& files);
 
 struct GatewayStats {
   std::uint64_t connections = 0;
-  std::uint64_t connection_limit = 0;
+  std::uint64_t connection_limit = 0;  // 0 once it is closing
   std::uint64_t streams = 0;
   std::uint64_t buffered_bytes = 0;
   std::map<int, std::uint64_t> responses{};  // since the start, by HTTP status
-  bool closing = false;                      // it takes no new connections, so /readyz fails
+
+  // Whether a gateway that has run takes no new connections, so that /readyz fails.
+  [[nodiscard]] bool closing() const { return connection_limit == 0 && !responses.empty(); }
 };
 
 struct HttpOptions {

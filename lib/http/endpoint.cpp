@@ -119,7 +119,7 @@ class HttpEndpoint::Impl {
     if (path == "/readyz") {
       const Result<http::Json> status = node_.ask("", "status");
       std::string why = status ? http::why_unready(*status) : status.error().message();
-      if (why.empty() && gateway_ && gateway_().closing) why = "the gateway is closing";
+      if (why.empty() && gateway_ && gateway_().closing()) why = "the gateway is closing";
       return health_verdict(why, admitted);
     }
     if (!admitted) return unauthorised();

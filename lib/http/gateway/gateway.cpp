@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/guarded_log.hpp"
 #include "http/gateway/problem.hpp"
 #include "http/gateway/routes.hpp"
 #include "shardbus/node.hpp"
@@ -34,13 +35,16 @@ Status check_exposure(const GatewayOptions& options, const std::string& address)
                 address + " is not a loopback address, so it needs an access file with tokens"});
 }
 
+Status check_duration(const char* name, milliseconds value) {
+  if (value.count() >= 1 && value.count() <= wire::kTimeLeftMsMax) return {};
+  return about(name, {Errc::invalid_argument, "must be from 1 ms to a day"});
+}
+
 Status check_limits(const GatewayOptions& options) {
-  for (const auto& [name, value] :
-       {std::pair("call_timeout", options.call_timeout),
-        std::pair("request_timeout", options.request_timeout),
-        std::pair("idle_timeout", options.idle_timeout), std::pair("linger", options.linger)}) {
-    if (value.count() < 1 || value.count() > wire::kTimeLeftMsMax)
-      return about(name, {Errc::invalid_argument, "must be from 1 ms to a day"});
+  for (const auto& [name, value] : {std::pair("call_timeout", options.call_timeout),
+                                    std::pair("request_timeout", options.request_timeout),
+                                    std::pair("idle_timeout", options.idle_timeout)}) {
+    if (Status valid = check_duration(name, value); !valid) return valid;
   }
   if (options.max_connections == 0)
     return about("max_connections", {Errc::invalid_argument, "must be at least 1"});
@@ -98,7 +102,7 @@ Status close_gracefully(http::Server& server, Node* leaving, milliseconds time) 
 
 class Gateway::Impl {
  public:
-  Impl(const Node& node, GatewayOptions given, http::Origins origins)
+  Impl(const Node& node, GatewayOptions given, http::Origins origins, milliseconds linger)
       : options(std::move(given)),
         admission(options, std::move(origins)),
         routes{options, node.messenger(), admission, streams, server},
@@ -111,7 +115,7 @@ class Gateway::Impl {
                 .request_timeout = options.request_timeout,
                 .idle_timeout = options.idle_timeout,
                 .evict_after = milliseconds(1000),
-                .linger = options.linger,
+                .linger = linger,
                 .handle = [this](http::Exchange& exchange) { routes.handle(exchange); },
                 .refuse = [this](http::Refusal why) { return http::problem(why, options); }}) {}
 
@@ -135,6 +139,12 @@ Status Gateway::check(const GatewayOptions& options) {
 }
 
 Result<Gateway> Gateway::start(const Node& node, GatewayOptions options) {
+  return start(node, std::move(options), kDefaultGatewayLinger);
+}
+
+Result<Gateway> Gateway::start(const Node& node, GatewayOptions options, milliseconds linger) {
+  if (Status valid = check_duration("linger", linger); !valid) return valid;
+  options.log = guarded_log(std::move(options.log));
   if (Status valid = check(options); !valid) return valid;
   Result<http::Listener> listener = http::listen_at(options.listen);
   if (!listener) return listener.error();
@@ -146,7 +156,7 @@ Result<Gateway> Gateway::start(const Node& node, GatewayOptions options) {
   }
   fit_descriptor_limit(options);
   http::Origins origins = http::Origins::parse(options.origins).value();
-  auto impl = std::make_unique<Impl>(node, std::move(options), std::move(origins));
+  auto impl = std::make_unique<Impl>(node, std::move(options), std::move(origins), linger);
   if (Status loaded = impl->admission.load_access(); !loaded) return about("access_file", loaded);
   if (Status started = impl->server.start(std::move(*listener)); !started) return started;
   return Gateway(std::move(impl));
@@ -183,11 +193,10 @@ Status Gateway::leave(Node& node, milliseconds deadline) {
 GatewayStats Gateway::stats() const {
   const http::Server& server = impl_->server;
   GatewayStats now{server.connections(),
-                   server.options().connections,
+                   server.is_closing() ? 0 : server.options().connections,
                    impl_->streams.size(),
                    server.budget()->used,
-                   {{200, 0}},
-                   server.is_closing()};
+                   {{200, 0}}};
   for (int status = 0; status < http::Server::kStatusEnd; ++status) {
     if (const std::uint64_t count = server.responses(status)) now.responses[status] = count;
   }
