@@ -54,6 +54,8 @@ endforeach()
 set_target_properties(shardbus PROPERTIES VERSION ${SHARDBUS_SOVERSION}.${PROJECT_VERSION}
                       SOVERSION ${SHARDBUS_SOVERSION})
 
+include(cmake/shared.cmake)
+
 # Tests link this to reach internals.
 add_library(shardbus_all_objects INTERFACE)
 target_include_directories(shardbus_all_objects INTERFACE ${PROJECT_SOURCE_DIR}/lib)

@@ -46,10 +46,18 @@ when nodes join or leave.
 ${arg_TEXT}")
 endmacro()
 
+# The library loads these on demand, so dpkg-shlibdeps does not see them.
+set(database_packages "")
+if(SHARDBUS_SQLITE_TARGET)
+  list(APPEND database_packages libsqlite3-0)
+endif()
+if(SHARDBUS_POSTGRESQL_TARGET)
+  list(APPEND database_packages libpq5)
+endif()
 set(libraries library)
 shardbus_package(library NAME libshardbus${soversion} SECTION libs SUMMARY "library"
                  TEXT "This package contains the shared library for nodes and clients."
-                 CONTROL triggers)
+                 DEPENDS ${database_packages} CONTROL triggers)
 if(TARGET shardbus_http)
   list(APPEND libraries http)
   shardbus_package(http NAME libshardbus-http${soversion} SECTION libs SUMMARY "HTTP library"

@@ -106,6 +106,8 @@ foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   add_documents(${documents})
   if(component STREQUAL "library")
     add_third_party_notices(${documents})
+    # The package libshardbus6 owns this name. Without that package, ldconfig makes the link.
+    file(REMOVE ${root}/usr/${multiarch}/libshardbus.so.6)
   elseif(component STREQUAL "development")
     pin_prefix(${root}/usr)
   elseif(component STREQUAL "programs")

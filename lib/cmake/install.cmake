@@ -11,6 +11,17 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/include)
 endif()
 install(TARGETS shardbus EXPORT shardbusTargets
         LIBRARY COMPONENT ${library_component} NAMELINK_COMPONENT ${development_component})
+install(TARGETS shardbus_c_0_2 LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}
+        COMPONENT ${library_component})
+# C++ programs of 0.2.0 need its real library, so a link to that stays.
+string(CONFIGURE [[
+  cmake_path(APPEND CMAKE_INSTALL_PREFIX "@CMAKE_INSTALL_LIBDIR@" libshardbus.so.6
+             OUTPUT_VARIABLE link)
+  if(NOT EXISTS "$ENV{DESTDIR}${link}")
+    file(CREATE_LINK $<TARGET_FILE_NAME:shardbus_c_0_2> "$ENV{DESTDIR}${link}" SYMBOLIC)
+    list(APPEND CMAKE_INSTALL_MANIFEST_FILES "${link}")
+  endif()]] link_unless_taken @ONLY)
+install(CODE "${link_unless_taken}" COMPONENT ${library_component})
 install(TARGETS shardbus_static EXPORT shardbusStaticTargets)
 install(EXPORT shardbusTargets NAMESPACE shardbus:: DESTINATION ${package_dir})
 install(EXPORT shardbusStaticTargets NAMESPACE shardbus:: DESTINATION ${package_dir})

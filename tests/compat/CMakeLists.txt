@@ -39,3 +39,4 @@ foreach(minor IN ITEMS 2 3)
   shardbus_python_test(compat durable_upgrade_0_${minor} FULL SCRIPT durable_upgrade_test.py
                        ARGS -k 0.${minor}.0)
 endforeach()
+shardbus_python_test(compat binaries FULL SCRIPT binaries_test.py)
