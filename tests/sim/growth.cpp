@@ -22,9 +22,6 @@ constexpr Duration kPass = 1ms;  // what came meanwhile is decided on together
 constexpr Duration kStartEvery = 20ms;
 constexpr Duration kSeedEvery = 300ms;
 constexpr Duration kIdle = 1s;
-// Forming costs the cube of the nodes: each of them brings versions of the set that all tell to
-// all. Larger clusters are made at once.
-constexpr int kFormMax = 20;
 constexpr Duration kGrowthPatience = 120s;
 constexpr Duration kLook = 1ms;
 constexpr const char* kType = "cart";
@@ -102,15 +99,9 @@ class Growth {
 
   GrowthResult run() {
     tell("forming");
-    if (options_.nodes <= kFormMax) {
-      for (int i = 0; i < options_.nodes; ++i) {
-        events_.after(kStartEvery * i, [this, i] { start(i == 0); });
-      }
-    } else {
-      form_at_once();
-    }
-    const Duration formed = wait_for([this] { return agreed(options_.nodes) && settled(); });
-    if (options_.nodes <= kFormMax) result_.formed = formed;
+    for (int i = 0; i < options_.nodes; ++i)
+      events_.after(kStartEvery * i, [this, i] { start(i == 0); });
+    result_.formed = wait_for([this] { return agreed(options_.nodes) && settled(); });
     tell("idle");
     idle();
     tell("join");
@@ -177,33 +168,6 @@ class Growth {
       result_.received_per_second += static_cast<double>(peer->received) / seconds / nodes;
     }
     result_.digest_bytes = last_digest_;
-  }
-
-  // Each hears of a set that has all of them, and has heard all, as if they had joined one by one
-  // long ago.
-  void form_at_once() {
-    for (int i = 0; i < options_.nodes; ++i) start(i == 0);
-    Digest digest;
-    digest.cluster = "growth";
-    digest.cluster_id = peers_[0]->plane->cluster_id();
-    digest.from = peers_.back()->info;
-    digest.number = 1;
-    digest.set.counted = true;
-    digest.set.stamp = Stamp{Term{9}, digest.from.key, peers_.size()};  // newer than any
-    for (const auto& peer : peers_) {
-      digest.set.members.push_back(
-          Member{peer->info, MemberState::up, digest.set.members.size() + 1});
-    }
-    const MemberSet all = digest.set;
-    for (auto& to : peers_) {
-      for (auto& from : peers_) {
-        if (to == from) continue;
-        digest.from = from->info;
-        digest.set = to->plane->members().stamp == all.stamp ? brief_of(all) : all;
-        to->plane->on_digest(events_.now(), digest);
-      }
-      pass_soon(*to);
-    }
   }
 
   // --- nodes ---

@@ -2,6 +2,7 @@
 // time, with regions that answer at once instead of data planes and entities.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -20,7 +21,7 @@ struct GrowthOptions {
 struct GrowthResult {
   int nodes = 0;
   std::uint32_t shards = 0;
-  Duration formed{};  // from the first start until all are up and agree; 0: made at once
+  Duration formed{};               // from the first start until all are up and agree
   std::uint64_t digest_bytes = 0;  // one, when nothing happens
   double digests_per_second = 0;   // that a node publishes then
   double sent_per_second = 0;      // bytes, of one node to all subscribers
@@ -39,6 +40,11 @@ struct GrowthResult {
 };
 
 inline constexpr Duration kForever = Duration::max();
+
+inline bool converged(const GrowthResult& result) {
+  return std::max({result.formed, result.joined_settled, result.crashed_settled,
+                   result.vanished_settled, result.decider_settled}) < kForever;
+}
 
 // `told` hears what is being waited for.
 GrowthResult measure_growth(const GrowthOptions& options,

@@ -233,6 +233,7 @@ nlohmann::json growth_json(const shardbus::sim::GrowthResult& result, std::int64
 
 // Seconds are virtual; -1: not within two minutes of them.
 int grow(const Options& options) {
+  int code = 0;
   nlohmann::json all = nlohmann::json::array();
   for (const int nodes : options.growth) {
     const Stopwatch watch;
@@ -240,6 +241,10 @@ int grow(const Options& options) {
       std::cerr << nodes << " nodes: " << line << ", " << watch.ms() << " ms\n";
     };
     const auto result = shardbus::sim::measure_growth({nodes, options.shards}, told);
+    if (!converged(result)) {
+      std::cerr << "error: a cluster of " << nodes << " nodes did not converge\n";
+      code = 1;
+    }
     all.push_back(growth_json(result, watch.ms()));
     if (options.json) continue;
     std::cout << nodes << " nodes, " << result.shards << " shards: formed in "
@@ -255,7 +260,7 @@ int grow(const Options& options) {
               << watch.ms() << " ms\n";
   }
   if (options.json) std::cout << all.dump(2) << '\n';
-  return 0;
+  return code;
 }
 
 // Prints the seed before the run, so that a run that crashes or hangs can be replayed too.
