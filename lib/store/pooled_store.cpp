@@ -12,6 +12,7 @@ namespace shardbus::store {
 namespace {
 
 constexpr milliseconds kPruneInterval{1000};
+constexpr milliseconds kUnusedSessionTime{5000};
 constexpr milliseconds kSuspension{30'000};
 
 class PruneCall final : public Call {
@@ -172,12 +173,18 @@ class PooledStore final : public SessionStore, public ServerWitness {
   void keep_pruning() {
     milliseconds pause = kPruneInterval;
     auto last = SessionPool::Clock::now();
+    auto trimmed = last;
     while (closed_.wait_for(pause) == std::future_status::timeout) {
       // A process that was suspended first reads the repeats that have waited in its sockets.
       const auto now = SessionPool::Clock::now();
       if (now - std::exchange(last, now) > kSuspension) {
         pause = kSuspension / 2;
         continue;
+      }
+      // All nodes share the connections that a server allows.
+      if (history_ && now - trimmed >= kUnusedSessionTime) {
+        pool_.close_unused();
+        trimmed = now;
       }
       auto call = std::make_shared<PruneCall>();
       auto more_left = call->more_left();

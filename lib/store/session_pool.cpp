@@ -38,7 +38,7 @@ Result<std::shared_ptr<Session>> SessionPool::borrow() {
       auto session = std::move(idle_.back());
       idle_.pop_back();
       if (!session->connected()) continue;
-      ++lent_;
+      most_lent_ = std::max(most_lent_, ++lent_);
       return session;
     }
     const auto now = Clock::now();
@@ -94,6 +94,12 @@ void SessionPool::keep_at_most(std::uint32_t sessions) {
   const Lock lock(mutex_);
   kept_max_ = sessions;
   while (!idle_.empty() && lent_ + idle_.size() > sessions) idle_.pop_back();
+}
+
+void SessionPool::close_unused() {
+  const Lock lock(mutex_);
+  const std::uint32_t needed = std::max(std::exchange(most_lent_, lent_), 1U);
+  while (!idle_.empty() && lent_ + idle_.size() > needed) idle_.erase(idle_.begin());
 }
 
 void SessionPool::close() {

@@ -19,6 +19,8 @@ class SessionPool {
   Status run(Call& call, bool may_repeat = true);
   // Closes the sessions beyond this number as they become idle.
   void keep_at_most(std::uint32_t sessions);
+  // Closes the sessions that no call has needed since the last time, but keeps one.
+  void close_unused();
   void close();
   [[nodiscard]] Health health() const;
   [[nodiscard]] Description describe() const { return source_->describe(); }
@@ -37,6 +39,7 @@ class SessionPool {
   std::condition_variable changed_;
   std::vector<std::shared_ptr<Session>> idle_;
   std::uint32_t lent_ = 0;
+  std::uint32_t most_lent_ = 0;  // since `close_unused`
   std::uint32_t kept_max_ = UINT32_MAX;
   std::uint32_t connecting_ = 0;
   std::uint64_t failures_ = 0;  // to connect, in a row
