@@ -60,6 +60,18 @@ class UsageOrder {
   [[nodiscard]] const T& idlest() const { return nodes_[oldest()].item; }
   // kNever when empty.
   [[nodiscard]] Time idlest_since() const { return nodes_[oldest()].used; }
+  // Visits the items that were last used by `until`, unprotected and old ones first, for as long as
+  // `visit` returns true. That may remove its own item.
+  template <class Visit>
+  void visit_oldest(Time until, Visit visit) {
+    for (const Handle list : {kDemoted, kProbation, kProtected}) {
+      for (Handle at = nodes_[list].next; at != list && nodes_[at].used <= until;) {
+        const T item = nodes_[at].item;
+        at = nodes_[at].next;
+        if (!visit(item)) return;
+      }
+    }
+  }
 
  private:
   // The first nodes are the sentinels of these circular lists.

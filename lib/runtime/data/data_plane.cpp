@@ -122,6 +122,7 @@ void DataPlane::tick() {
   parts_.entities.moves.tick();
   parts_.regions.tick_moves();
   if (!tests_) parts_.entities.activations.expire_idle();
+  parts_.entities.eviction.tick();
   has_singletons_ = !parts_.left && !parts_.abandoned && parts_.regions.keep_singletons_alive();
   if (parts_.storage && next_claim_ <= parts_.context.now) {
     const std::uint32_t shards =

@@ -4,6 +4,7 @@ shardbus_module(data
   slow_drain.cpp
   failure_log.cpp
   activations.cpp call_cycles.cpp completions.cpp drain_deadlines.cpp inspection.cpp
+  memory_eviction.cpp
   move_faults.cpp outputs.cpp shard_moves.cpp tracer.cpp traffic_meter.cpp turns.cpp
   watchdog.cpp busy_meter.cpp cancellation.cpp coalescing.cpp nested_calls.cpp
   dispatcher.cpp load_shedder.cpp reply_gate.cpp)

@@ -29,13 +29,18 @@ void Activations::configure(EntityKind& kind, Behaviour behaviour) {
   kind.durable = kind.behaviour.persistence != Persistence::none ? table_.durable() : nullptr;
   kind.remember = kind.behaviour.remember ? table_.remember() : nullptr;
   kind.was_stored = kind.was_stored || kind.durable != nullptr || kind.remember != nullptr;
+  kind.was_remembered |= kind.remember != nullptr;
   kind.starts_in_turn = kind.behaviour.hooks || kind.remember != nullptr;
   for (const std::unique_ptr<EntityShard>& shard : kind.shards) {
     if (shard == nullptr) continue;
     const bool keeps = was_durable && kind.durable != nullptr && shard->backlog != nullptr;
     if (!keeps) shard->backlog = &table_.backlog_of(kind);
   }
-  kind.passivates = options.max_active > 0 || options.idle_timeout.count() > 0;
+  // A passivation would make the node forget a remembered entity.
+  kind.yields_memory =
+      context_.config.memory_use != nullptr && kind.durable != nullptr && kind.remember == nullptr;
+  kind.passivates =
+      kind.yields_memory || options.max_active > 0 || options.idle_timeout.count() > 0;
   kind.overlaps = std::ranges::any_of(kind.behaviour.methods, [](const MethodOptions& method) {
     return method.access != MethodAccess::exclusive;
   });

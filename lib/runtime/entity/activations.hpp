@@ -41,6 +41,8 @@ class Activations {
   [[nodiscard]] const FailureLog& failures() const { return failures_; }
   void log_slow(const EntityShard& shard, const Cell& cell, std::string_view method, Duration took);
 
+  // Stops the entity unless it gets another message first. The caller advances it.
+  Work& doom(EntityKind::Used used, StopReason reason);
   void expire_idle();
   [[nodiscard]] Time next_idle() const;
 
@@ -51,8 +53,6 @@ class Activations {
   void trace_until(Time until) { trace_until_ = until; }
 
  private:
-  Work& doom(EntityKind::Used used, StopReason reason);
-
   DataContext& context_;
   EntityTable& table_;
   core::TimerTable timers_;

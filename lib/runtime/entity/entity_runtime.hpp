@@ -8,6 +8,7 @@
 
 #include "runtime/entity/admission.hpp"
 #include "runtime/entity/busy_meter.hpp"
+#include "runtime/entity/memory_eviction.hpp"
 #include "runtime/entity/shard_moves.hpp"
 #include "runtime/entity/watchdog.hpp"
 
@@ -18,6 +19,7 @@ struct EntityRuntime {
       : context(data),
         calls(data, asks),
         table(data, outputs, std::move(node), pooled),
+        eviction(data, table, activations, asks),
         deadlines(data, asks),
         traffic(data, table, asks),
         replies(table, asks),
@@ -41,6 +43,7 @@ struct EntityRuntime {
   Outputs outputs{context, calls};
   EntityTable table;
   Activations activations{context, table};
+  MemoryEviction eviction;
   MoveFaults faults{context};
   DrainDeadlines deadlines;
   TrafficMeter traffic;

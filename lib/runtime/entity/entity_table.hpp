@@ -120,9 +120,11 @@ struct EntityKind {
   DurablePort* durable = nullptr;  // each is set if the behaviour needs it
   RememberPort* remember = nullptr;
   core::Sampler timings{32};
-  bool was_stored = false;      // either has ever been
+  bool was_stored = false;  // either has ever been
+  bool was_remembered = false;
   bool starts_in_turn = false;  // a plain inline call cannot activate an entity
   bool passivates = false;
+  bool yields_memory = false;        // see MemoryEviction
   bool has_special_methods = false;  // with an option that a plain inline call would ignore
   bool overlaps = false;             // has methods that are not exclusive
   bool reentrant = false;
@@ -151,6 +153,7 @@ struct DrainProgress {
   std::vector<std::uint64_t> needed_calls{};  // see note_needed
   Time examined{};                            // for long handlers
   Time handler_seen{};                        // when that last found one
+  Time awaited_lease = kNever;                // so that each pass asks for its release once
   Time recheck{};         // while its time is up, but its worker has unread messages
   bool waiting = false;   // for a handler that a graceful stop lets finish
   bool overdue = false;   // one has outlasted handoff_timeout

@@ -28,13 +28,18 @@ bool MemoryWatch::poll(Time now) {
 #ifdef __GLIBC__
   // Freed memory stays resident until then, and would keep the node at its limit for ever. This
   // thread also sends the heartbeats, so trimming gets a small share of its time.
-  if (full_ && now >= next_trim_) {
+  if (use_ == MemoryUse::critical && now >= next_trim_) {
     malloc_trim(0);
     next_trim_ = now + std::max<Duration>(milliseconds(250), 20 * (transport::now() - now));
   }
 #endif
   const std::optional<std::uint64_t> used = resident_bytes();
   if (!used) return false;
+  if (*used > limit_ / 10 * 9) {
+    use_ = MemoryUse::critical;
+  } else {
+    use_ = *used > limit_ / 10 * 8 ? MemoryUse::tight : MemoryUse::low;
+  }
   const bool full = *used > (full_ ? limit_ - limit_ / 20 : limit_);
   if (full_.exchange(full) == full) return false;
   log_.write(full ? LogLevel::warn : LogLevel::info, "limits.memory",

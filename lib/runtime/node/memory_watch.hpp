@@ -6,6 +6,7 @@
 
 #include "base/time.hpp"
 #include "observe/log.hpp"
+#include "runtime/shared/memory_use.hpp"
 
 namespace shardbus::runtime {
 
@@ -18,6 +19,7 @@ class MemoryWatch {
   bool poll(Time now);
   // For any thread.
   [[nodiscard]] const std::atomic<bool>& full() const { return full_; }
+  [[nodiscard]] const std::atomic<MemoryUse>& use() const { return use_; }
 
  private:
   const std::uint64_t limit_;
@@ -25,6 +27,7 @@ class MemoryWatch {
   Time next_look_{};
   Time next_trim_{};
   std::atomic<bool> full_{false};
+  std::atomic<MemoryUse> use_{MemoryUse::low};
 };
 
 }  // namespace shardbus::runtime

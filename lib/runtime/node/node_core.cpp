@@ -264,6 +264,7 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   };
   config.pulse = &link_->pulse();
   config.memory_full = &memory_.full();
+  if (options_.limits.max_memory_bytes != 0) config.memory_use = &memory_.use();
   if (options_.testing.enabled) config.test = &test_;
   access_.configure(config);
   auto plane = std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),

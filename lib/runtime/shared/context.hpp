@@ -20,6 +20,7 @@
 #include "base/time.hpp"
 #include "core/access/policy.hpp"
 #include "runtime/shared/backlog.hpp"
+#include "runtime/shared/memory_use.hpp"
 #include "runtime/shared/pool_use.hpp"
 #include "runtime/shared/ports.hpp"
 #include "runtime/shared/strict_right.hpp"
@@ -77,6 +78,7 @@ struct DataConfig {
   std::shared_ptr<const access::Policy> policy = {};  // null: everybody may do everything
   std::uint32_t client_rate = 0;                      // per second; 0: no limit
   const std::atomic<bool>* memory_full = &kNoMemoryLimit;
+  const std::atomic<MemoryUse>* memory_use = nullptr;  // null: there is no limit
   std::function<std::uint64_t()> secret_numbers = {};  // see PendingAsks
   // Returns the record's serial number.
   std::function<std::uint64_t(const AuditRecord&)> audit = [](const AuditRecord&) { return 0U; };
