@@ -60,7 +60,7 @@ if(SHARDBUS_POSTGRESQL_TARGET)
     VERSION_4 version_4/tables.sql version_4/commit.sql version_4/reads.sql
               version_4/older_nodes.sql plans.sql
     VERSION_5 version_5/tables.sql version_5/operation_log.sql version_5/older_nodes.sql
-              version_5/grants.sql plans.sql)
+              version_5/renewals.sql version_5/grants.sql plans.sql)
 endif()
 
 add_subdirectory(databases)

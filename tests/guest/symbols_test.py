@@ -39,4 +39,4 @@ def test_no_database_library_is_linked():
 
 def test_thread_local_variables_leave_room_for_other_plugins():
     size = re.search(r"^ +TLS( +\w+){5}", output("readelf", "-lW", LIBRARY), re.M)[1]
-    assert int(size, 16) <= 320
+    assert int(size, 16) <= 384

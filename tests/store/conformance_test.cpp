@@ -141,6 +141,22 @@ TEST_P(Conformance, MV26_AcquireRenewRelease) {
   EXPECT_EQ(a.state("x"), "last");
 }
 
+TEST_P(Conformance, ALargeRenewalFindsEachLostLease) {
+  std::vector<LeaseRequest> requests;
+  std::vector<Fence> fences;
+  for (std::uint32_t i = 0; i < 4500; ++i) {
+    requests.push_back({"type" + std::to_string(i % 18), i / 18});
+    fences.push_back({requests.back().type, requests.back().shard, 1});
+  }
+  a.start_acquire(requests).get();
+  Outcomes expected(fences.size(), committed);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(a.renew(fences, 2h), expected);
+  EXPECT_TRUE(b.acquire({fences[100].type, fences[100].shard, "", a.key}).granted);
+  EXPECT_EQ(a.release(fences[1801]), committed);
+  expected[100] = expected[1801] = stale;
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(a.renew(fences, 2h), expected);
+}
+
 TEST_P(Conformance, MV29_EveryGrantRaisesTheEpoch) {
   const Fence first = a.own(0);
   EXPECT_EQ(first.epoch, 1);

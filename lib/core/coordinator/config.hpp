@@ -20,9 +20,13 @@ struct Config {
   // to hand their entities back before they go to another node.
   Duration unhosted_patience = std::chrono::milliseconds(500);
   Duration table_patience = std::chrono::milliseconds(250);  // for a newer table, once all reported
-  std::size_t moves_percent = 10;  // moves in progress: this share of all shards, ...
-  std::size_t moves_min = 4;       // ... but at least so many may be,
-  std::size_t moves_max = 20;      // and never more than so many
+  std::size_t moves_percent = 10;    // moves in progress: this share of all shards, ...
+  std::size_t moves_min = 4;         // ... but at least so many may be,
+  std::size_t moves_max = 20;        // and never more than so many
+  std::size_t durable_moves = 1024;  // in progress beside those; they carry no state
+  // No further type is planned while so many shards are being given a home, which bounds the queues
+  // of their commands.
+  std::size_t placements = 8192;
   // Moves of one node at a time, to it or from it: entities of a move wait for those beside it.
   std::size_t moves_per_node = 1;    // at least so many may be,
   std::size_t shards_per_move = 32;  // and one for so many shards that it has or gets

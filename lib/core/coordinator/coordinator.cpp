@@ -29,6 +29,11 @@ bool same_homes(const std::vector<Peer>& a, const std::vector<Peer>& b) {
   });
 }
 
+std::size_t placements_of(const Type& type) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      type.shards, [](const Shard& shard) { return shard.op.kind == OpKind::rehome; }));
+}
+
 }  // namespace
 
 // Gives each input to its part, and runs the parts in order. A part uses only those above it.
@@ -133,25 +138,34 @@ void Coordinator::Parts::tick(Time now, std::vector<Output>& out) {
 void Coordinator::Parts::schedule(Time now, std::vector<Output>& out) {
   book_.learn_types();
   std::size_t shards = 0;
-  std::size_t moving = 0;
+  std::size_t moving = 0, moving_durable = 0, placing = 0;
   for (auto& [name, type] : book_.types()) {
     const bool durable = members_.is_durable(name);
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
+      if (type.shards[i].op.kind == OpKind::none) continue;
       handoffs_.repair(now, ShardName{name, ShardId{i}}, type.shards[i]);
-      if (type.shards[i].op.counts_as_move() && !durable) ++moving;
+      if (type.shards[i].op.counts_as_move()) ++(durable ? moving_durable : moving);
     }
+    placing += placements_of(type);
     shards += type.shards.size();
     maps_.repartition(now, name, type, out);
   }
   pilot_.step(now);
   const std::size_t limit = std::clamp(shards * tenure_.config.moves_percent / 100,
                                        tenure_.config.moves_min, tenure_.config.moves_max);
-  std::size_t budget = limit > moving ? limit - moving : 0;
-  budget = mover_.start_wanted(now, budget);
+  const std::size_t durable_limit = tenure_.config.durable_moves;
+  Mover::Budget budget{mover_.start_wanted(now, limit - std::min(limit, moving)),
+                       durable_limit - std::min(durable_limit, moving_durable)};
   Loads totals = book_.loads();
-  for (auto& [name, type] : book_.types()) mover_.plan_type(now, name, type, totals, budget);
+  for (auto& [name, type] : book_.types()) {
+    if (placing >= tenure_.config.placements) break;
+    const std::size_t before = placements_of(type);
+    mover_.plan_type(now, name, type, totals, budget);
+    placing += placements_of(type) - before;
+  }
   for (auto& [name, type] : book_.types()) {
     for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
+      if (type.shards[i].op.kind == OpKind::none) continue;
       handoffs_.send_due(now, ShardName{name, ShardId{i}}, type.shards[i], out);
     }
   }

@@ -10,7 +10,7 @@ namespace shardbus::coordinator {
 namespace {
 
 // A durable shard carries no state, but waits for a commit. Moves that run together share that
-// commit, so each durable type has this limit instead of those of the cluster and its nodes.
+// commit, so each durable type has this limit, within Budget::durable, and none for each node.
 constexpr std::size_t kDurableMoves = 64;
 constexpr std::size_t kStrandedMoves = 64;
 
@@ -49,12 +49,15 @@ std::size_t Mover::start_wanted(Time now, std::size_t budget) {
 }
 
 void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& totals,
-                      std::size_t& budget) {
+                      Budget& budgets) {
+  const bool durable = members_.is_durable(name);
+  std::size_t& budget = durable ? budgets.durable : budgets.with_state;
   for (const Shard& shard : type.shards) {
     if (now < shard.rests_until) tenure_.wake_at(shard.rests_until);
     if (now < shard.retry_at) tenure_.wake_at(shard.retry_at);
   }
   type.needs.note(name, members_.peers());
+  if (durable && budget == 0 && is_served(name, type)) return;
   PlacementSnapshot view = planning_.snapshot(now, name, type, totals, budget, type.steering);
   if (view.nodes.empty()) return formers_.drop_unhosted(now, name, type, view);
   type.unhosted_since = kNever;
@@ -66,8 +69,7 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
                                  [only](NodeKey owner) { return owner == only; });
     if (all) return;
   }
-  const bool durable = members_.is_durable(name);
-  const std::size_t before = durable ? kDurableMoves : view.move_limit;
+  const std::size_t before = view.move_limit;
   std::size_t most = view.settings.rebalance.concurrency;
   if (durable && (most == 0 || most > kDurableMoves)) most = kDurableMoves;
   if (most > 0) {
@@ -76,13 +78,23 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
     view.move_limit = std::min(before, most - std::min(most, open));
   }
   prefer_stranded(now, type, view);
+  if (durable) view.move_limit = std::min(view.move_limit, std::max<std::size_t>(before, 1));
   apply_plan(now, name, type, view, totals);
-  if (durable) return;
   std::size_t used = 0;
   for (std::size_t i = 0; i < type.shards.size(); ++i) {
     if (!view.fixed[i] && type.shards[i].op.kind == OpKind::handoff) ++used;
   }
   budget = before > used ? before - used : 0;
+}
+
+// Whether every shard has an owner that hosts it, so that its moves can wait.
+bool Mover::is_served(const std::string& name, const Type& type) const {
+  std::optional<NodeKey> last;
+  return type.unhosted_since == kNever && std::ranges::all_of(type.shards, [&](const Shard& shard) {
+           const NodeKey owner = shard.entry.owner;
+           return std::exchange(last, owner) == owner ||
+                  (members_.alive(owner) && !lost_host(owner, name));
+         });
 }
 
 bool Mover::lost_host(NodeKey node, const std::string& type) const {
@@ -143,8 +155,8 @@ void Mover::apply_moves(Time now, const std::string& name, Type& type,
                         const PlacementSnapshot& view, const std::vector<PlacementMove>& planned,
                         Loads& totals) {
   std::size_t moves = 0;
-  Loads moving = moves_by_node(now);
   const bool durable = members_.is_durable(name);
+  Loads moving = durable || planned.empty() ? Loads() : moves_by_node(now);
   for (const PlacementMove& move : planned) {
     const std::uint32_t i = move.shard.value;
     const bool known = i < type.shards.size() && !view.fixed[i] && move.to != move.from &&

@@ -19,6 +19,11 @@ namespace shardbus::coordinator {
 
 class Mover {
  public:
+  // How many more moves may begin, for all types together.
+  struct Budget {
+    std::size_t with_state = 0, durable = 0;
+  };
+
   Mover(Tenure& tenure, LoadBalancer& balancer, const Members& members, ShardBook& book,
         const Homes& homes, Handoffs& handoffs, FormerOwners& formers, const Planning& planning,
         const OrderDesk& desk)
@@ -33,9 +38,10 @@ class Mover {
         desk_(desk) {}
 
   std::size_t start_wanted(Time now, std::size_t budget);
-  void plan_type(Time now, const std::string& name, Type& type, Loads& totals, std::size_t& budget);
+  void plan_type(Time now, const std::string& name, Type& type, Loads& totals, Budget& budgets);
 
  private:
+  [[nodiscard]] bool is_served(const std::string& name, const Type& type) const;
   [[nodiscard]] bool lost_host(NodeKey node, const std::string& type) const;
   void prefer_stranded(Time now, const Type& type, PlacementSnapshot& view) const;
   void apply_plan(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,

@@ -1,6 +1,7 @@
 #include "runtime/driver/driver.hpp"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "base/hash.hpp"
@@ -179,10 +180,7 @@ void Driver::apply(control::ControlOutput& output) {
           plane.cluster().on_region_command(self, command);
         });
       },
-      [this](control::TableChanged& o) {
-        table_ = std::make_shared<AllocationTable>(std::move(o.table));
-        port_.run([table = table_](DataPlane& plane) { plane.cluster().on_table(*table); });
-      },
+      [this](control::TableChanged& o) { pass_on(std::move(o.table)); },
       [](control::Event&) {},  // only observed
       [this](control::LeaveDone&) {
         synced_.side_due = {};  // no later step would withdraw it
@@ -195,6 +193,27 @@ void Driver::apply(control::ControlOutput& output) {
   std::visit(cases, output);
 }
 
+struct Driver::QueuedTable {
+  std::mutex mutex;
+  std::shared_ptr<const AllocationTable> table;  // null once the data plane has taken it
+};
+
+// A table may have megabytes, so a newer one takes the place of one that still waits.
+void Driver::pass_on(AllocationTable table) {
+  table_ = std::make_shared<AllocationTable>(std::move(table));
+  if (queued_table_ == nullptr) queued_table_ = std::make_shared<QueuedTable>();
+  {
+    const std::lock_guard lock(queued_table_->mutex);
+    if (std::exchange(queued_table_->table, table_) != nullptr) return;
+  }
+  port_.run([queued = queued_table_](DataPlane& plane) {
+    std::unique_lock lock(queued->mutex);
+    const auto latest = std::exchange(queued->table, nullptr);
+    lock.unlock();
+    plane.cluster().on_table(*latest);
+  });
+}
+
 void Driver::publish(const ControlMessage& message) {
   std::string frame;
   wire::encode(frame, message);
@@ -204,12 +223,14 @@ void Driver::publish(const ControlMessage& message) {
 }
 
 void Driver::connect(const NodeInfo& node) {
+  queued_table_.reset();
   connected_[node.key] = node;
   port_.subscribe(node);
   port_.run([node](DataPlane& plane) { plane.cluster().connect(node); });
 }
 
 void Driver::disconnect(const control::DisconnectNode& output) {
+  queued_table_.reset();
   const auto known = connected_.find(output.node);
   if (output.how == control::Parting::dead && known != connected_.end()) {
     departed_.push_back(known->second);
@@ -370,6 +391,7 @@ void Driver::rejoin(Time now, std::uint64_t seed) {
   connected_.clear();
   NodeInfo& self = config_.self;
   self.incarnation = incarnations_.after(self.incarnation, in_cluster());
+  queued_table_.reset();
   self.key = node_key(self.name, self.incarnation);
   config_.seed = seed;
   // Its workers lose their sessions, and may attach elsewhere.

@@ -91,9 +91,12 @@ class Driver {
     Standing standing;
   };
 
+  struct QueuedTable;
+
   void apply_outputs();
   void arbitrate(Time now);
   void apply(control::ControlOutput& output);
+  void pass_on(AllocationTable table);
   void publish(const ControlMessage& message);
   void connect(const NodeInfo& node);
   void disconnect(const control::DisconnectNode& output);
@@ -117,6 +120,8 @@ class Driver {
   std::unique_ptr<control::ControlPlane> control_;
   std::unique_ptr<DowningLease> downing_lease_;  // under lease-majority, while in a cluster
   std::shared_ptr<const AllocationTable> table_ = std::make_shared<AllocationTable>();
+  // Reset when nodes come or go, so that no table overtakes that news.
+  std::shared_ptr<QueuedTable> queued_table_;
   std::map<NodeKey, NodeInfo> connected_;
   Synced synced_;
   Incarnations incarnations_;

@@ -15,9 +15,11 @@ Time DueScan::next_deadline() const {
 void DueScan::plan() {
   grants_ = parts_.leases.grants();
   next_ = context_.now + Reminders::kHorizon / 3;
+  auto scan = scans_.end();
   for (const DurableShard& shard : parts_.table.shards()) {
     if (!shard.serves() || shard.database != database_) continue;
-    auto scan = std::ranges::find(scans_, &shard.entities.kind, &Scan::kind);
+    if (scan == scans_.end() || scan->kind != &shard.entities.kind)
+      scan = std::ranges::find(scans_, &shard.entities.kind, &Scan::kind);
     if (scan == scans_.end()) {
       const std::int64_t until = parts_.reminders.horizon();
       scan = scans_.insert(scan, {&shard.entities.kind, {shard.type(), {}, until}});

@@ -176,6 +176,7 @@ struct DurableShard {
   bool pinned = false;
   std::uint32_t failures = 0;  // consecutive failed commits
   Time acquire_at{};           // after the last of them
+  Time asked_at{};             // for its lease, the last time
   store::Owner holder;         // who had the lease at the last attempt
   std::string refusal;         // of that attempt
   Records records;

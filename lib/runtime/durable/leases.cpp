@@ -21,6 +21,22 @@ bool has_moved(const DatabaseSet* databases, const DurableShard& shard) {
          databases->home(shard.type(), shard.fence().shard) != shard.database;
 }
 
+// A call has to end long before its leases do. Shards with messages go first, and the others take
+// turns. True: some that were left out should follow at once.
+bool keep_most_urgent(std::vector<DurableShard*>& shards, Time now) {
+  constexpr std::size_t kPerCall = 2048;
+  if (shards.size() <= kPerCall) return false;
+  const auto was_just_asked = [now](const DurableShard* one) {
+    return now < one->asked_at + StoreLink::kRetryDelay;
+  };
+  std::ranges::stable_sort(shards, {}, [&](const DurableShard* one) {
+    return std::pair(one->entities.cells.size() == 0 || was_just_asked(one), one->asked_at);
+  });
+  const bool more = !was_just_asked(shards[kPerCall]);
+  shards.resize(kPerCall);
+  return more;
+}
+
 }  // namespace
 
 Leases::Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table)
@@ -54,6 +70,7 @@ void Leases::on_released(DurableShard& shard) {
   shard.epoch = 0;
   shard.releasing = false;
   shard.sent = nullptr;
+  shard.entities.progress.awaited_lease = kNever;
   shard.entities.output.queue.on_lease_ended();
   if (shard.entities.watched != nullptr) shard.entities.watched->on_lost(shard.entities);
   if (shard.entities.active > 0)
@@ -229,7 +246,10 @@ void Leases::acquire() {
       wanted[shard.database].push_back(&shard);
     }
   }
-  for (const auto& [database, asked] : wanted) acquire_from(database, asked);
+  for (auto& [database, asked] : wanted) {
+    calling_[database].more_wanted = keep_most_urgent(asked, context_.now);
+    acquire_from(database, asked);
+  }
 }
 
 void Leases::acquire_from(std::uint32_t database, const Shards& asked) {
@@ -237,6 +257,7 @@ void Leases::acquire_from(std::uint32_t database, const Shards& asked) {
   for (DurableShard* const one : asked) {
     DurableShard& shard = *one;
     shard.acquiring = true;
+    shard.asked_at = context_.now;
     // The leases of an embedded store never expire, so a pin would lock out the next incarnation.
     shard.pinned = shared_ && shard.entities.kind.behaviour.durability.reads == Reads::leased;
     const TypeInfo& type = *shard.entities.kind.info;

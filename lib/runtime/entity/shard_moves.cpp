@@ -58,6 +58,10 @@ std::optional<StoppedShard> ShardMoves::take_stopped(const Clear& clear) {
   const Raised queue_only(context_.in_user_code);
   for (std::size_t i = 0; i < draining_.size();) {
     EntityShard& shard = *draining_[i];
+    if (shard.progress.awaited_lease == context_.now) {
+      ++i;
+      continue;
+    }
     const bool stopped = has_stopped(shard);
     const Clearance clearance = shard.mode == Mode::moving ? clear(shard, stopped) : Clearance::go;
     if (clearance == Clearance::stay) {
@@ -141,7 +145,8 @@ bool ShardMoves::leave_stores(EntityShard& shard) {
   if (!shard.kind.was_stored) return true;
   const EntityTable& table = parts_.table;
   const bool released = table.durable() == nullptr || table.durable()->vacate(shard);
-  return (table.remember() == nullptr || table.remember()->vacate(shard)) && released;
+  if (!released) shard.progress.awaited_lease = context_.now;
+  return (!shard.kind.was_remembered || table.remember()->vacate(shard)) && released;
 }
 
 void ShardMoves::serve_again(EntityShard& shard) {

@@ -231,8 +231,8 @@ std::uint32_t Regions::claim_stored_shards() {
       EntityShard& shard = owned ? entities_of(type, ShardId{i}) : *type.shards[i].entities;
       if (auto* const port = table.durable())
         port->set_owned(shard, owned && kind.durable != nullptr);
-      if (auto* const port = table.remember())
-        port->set_owned(shard, owned && kind.remember != nullptr);
+      if (kind.was_remembered)
+        table.remember()->set_owned(shard, owned && kind.remember != nullptr);
     }
   }
   return shards;

@@ -94,7 +94,28 @@ class ServerSession final : public Session {
     return row.next() ? Partition{name, layout, row.u32(0), row.u64(1), row.bytes(2)} : Partition{};
   }
 
+  // When a set of leases changes, the server locks and rewrites all of them (renewals.sql). So a
+  // large set is renewed in groups of types, of which a move changes only one.
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override {
+    constexpr std::size_t kUngroupedMax = 4096;
+    constexpr std::int64_t kTypesPerGroup = 8;
+    if (fences.size() <= kUngroupedMax) return renew_together(duration, fences);
+    std::map<std::int64_t, std::vector<std::size_t>> groups;
+    for (std::size_t i = 0; i < fences.size(); ++i)
+      groups[type(fences[i].type) / kTypesPerGroup].push_back(i);
+    Store::Timed<Outcome> all{std::vector<Outcome>(fences.size())};
+    for (const auto& [number, places] : groups) {
+      std::vector<Fence> group;
+      group.reserve(places.size());
+      for (const std::size_t place : places) group.push_back(fences[place]);
+      const Store::Timed<Outcome> renewed = renew_together(duration, group);
+      for (std::size_t i = 0; i < places.size(); ++i) all.results[places[i]] = renewed.results[i];
+      all.now_ms = renewed.now_ms;
+    }
+    return all;
+  }
+
+  Store::Timed<Outcome> renew_together(milliseconds duration, const std::vector<Fence>& fences) {
     RowArray rows(row_types_, "fence");
     std::size_t part = 0;
     for (const Fence& one : fences) rows.add({part++, type(one.type), one.shard, epoch_of(one)});

@@ -1,0 +1,5 @@
+# Time, memory and connections follow what is active, up to the stated limits.
+
+set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+shardbus_python_test(growth idle SCRIPT idle_test.py COST 30)
+shardbus_python_test(growth types SCRIPT types_test.py FULL ALONE ARGS -s)
