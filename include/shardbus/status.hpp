@@ -4,9 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <iosfwd>
 #include <memory>
 #include <optional>
+#include <ostream>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -42,13 +42,6 @@ struct ErrorInfo {
 // Finds the registry's row of `code`; an unknown number gives a row named "unknown_error" that may
 // have happened. Safe from any thread.
 SHARDBUS_EXPORT const ErrorInfo& error_info(Errc code) noexcept;
-
-// Prints the error's name. This and the operators of Status and Result are templates, so that a
-// program's own take precedence.
-template <class Char, class Traits>
-std::basic_ostream<Char, Traits>& operator<<(std::basic_ostream<Char, Traits>& out, Errc code) {
-  return out << (code == Errc::ok ? "ok" : error_info(code).name.data());
-}
 
 struct ReplyView;
 
@@ -110,11 +103,6 @@ class Status {
   [[nodiscard]] bool is_of_ask() const noexcept { return of_ask_; }
 
   friend bool operator==(const Status& a, const Status& b) { return a.code_ == b.code_; }
-  template <class Char, class Traits>
-  friend std::basic_ostream<Char, Traits>& operator<<(std::basic_ostream<Char, Traits>& out,
-                                                      const Status& status) {
-    return out << status.message().c_str();
-  }
 
  private:
   friend struct ReplyView;
@@ -168,11 +156,6 @@ struct ViewStorage {
 };
 struct NoViewStorage {
   void check_detachable(const void* /*value*/) const {}
-};
-
-template <class Stream, class T>
-concept Printable = requires(Stream& out, const T& value) {
-  out << value;
 };
 
 // The exceptions are what the compiled library returns, whose layout must not change.
@@ -230,17 +213,6 @@ class [[nodiscard]] Result {
     storage_.check_detachable(operator->());
     return value_or(std::forward<U>(other));
   }
-  // Prints the error, or the value if that can be printed.
-  template <class Char, class Traits>
-  friend std::basic_ostream<Char, Traits>& operator<<(std::basic_ostream<Char, Traits>& out,
-                                                      const Result& result) {
-    if (!result) return out << result.error();
-    if constexpr (detail::Printable<std::basic_ostream<Char, Traits>, T>) {
-      return out << *result;
-    } else {
-      return out << "ok";
-    }
-  }
 
  private:
   template <class Self>
@@ -269,14 +241,42 @@ class [[nodiscard]] Result<void> {
   explicit operator bool() const noexcept { return has_value(); }
   void value() const { status_.check(); }
   [[nodiscard]] const Status& error() const noexcept { return status_; }
-  template <class Char, class Traits>
-  friend std::basic_ostream<Char, Traits>& operator<<(std::basic_ostream<Char, Traits>& out,
-                                                      const Result& result) {
-    return out << result.status_;
-  }
 
  private:
   Status status_;
 };
+
+namespace detail {
+
+template <class T>
+concept Streamable = requires(std::ostream& out, const T& value) {
+  out << value;
+};
+
+// The conversion to this makes any operator of the program a better match than ours.
+struct PrintedOutcome {
+  PrintedOutcome(Errc code) : text(code == Errc::ok ? "ok" : error_info(code).name) {}
+  PrintedOutcome(const Status& status) : text(status.message()) {}
+  template <class T>
+  PrintedOutcome(const Result<T>& result) : text(result ? "ok" : result.error().message()) {
+    if constexpr (Streamable<T>) {
+      value = result.operator->();
+      print = [](std::ostream& out, const void* one) { out << *static_cast<const T*>(one); };
+    }
+  }
+
+  std::string text;
+  const void* value = nullptr;
+  void (*print)(std::ostream& out, const void* value) = nullptr;
+};
+
+}  // namespace detail
+
+// Prints an Errc, a Status or a Result. A value that cannot be printed is shown as "ok".
+inline std::ostream& operator<<(std::ostream& out, const detail::PrintedOutcome& outcome) {
+  if (outcome.value == nullptr) return out << outcome.text;
+  outcome.print(out, outcome.value);
+  return out;
+}
 
 }  // namespace shardbus

@@ -86,5 +86,16 @@ TEST(Printing, GoogleTestShowsErrorsAndValues) {
   EXPECT_EQ(PrintToString(Result<std::vector<int>>(std::vector{3})), "ok");
 }
 
+template <class T>
+std::ostream& operator<<(std::ostream& out, const Result<T>& /*result*/) {
+  return out << "own";
+}
+
+TEST(Printing, AProgramKeepsItsOwnOperator) {
+  std::ostringstream out;
+  out << Result<int>(3);
+  EXPECT_EQ(out.str(), "own");
+}
+
 }  // namespace
 }  // namespace guest_hosting_test
