@@ -50,7 +50,7 @@ bool History::is_copy(const Server& server) const {
 std::vector<ServerMark> History::voters() const {
   const ServerMark own = own_mark(false);
   const bool has_changed = std::ranges::any_of(others_, [&own](const ServerMark& one) {
-    return one.proof == ServerMark::Proof::passed && one.system != own.system;
+    return one.proof == ServerMark::Proof::passed && one.system != 0 && one.system != own.system;
   });
   std::vector<ServerMark> all = others_;
   std::erase_if(all, [&](const ServerMark& one) {

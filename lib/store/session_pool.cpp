@@ -10,7 +10,7 @@ SessionPool::SessionPool(std::unique_ptr<SessionSource> source, const PoolOption
       idle_{source_->connect()} {}
 
 Status SessionPool::run(Call& call, bool may_repeat) {
-  auto borrowed = borrow();
+  auto borrowed = borrow(call.kind() == CallKind::renew);
   if (!borrowed) return borrowed.error();
   std::shared_ptr<Session> session = std::move(*borrowed);
   Status status = call.run(*session);
@@ -30,11 +30,21 @@ Status SessionPool::run(Call& call, bool may_repeat) {
   return repeats ? run(call, false) : status;
 }
 
-Result<std::shared_ptr<Session>> SessionPool::borrow() {
-  const auto deadline = Clock::now() + timeout_;
+Result<std::shared_ptr<Session>> SessionPool::borrow(bool urgent) {
   Lock lock(mutex_);
+  if (!urgent) return take(lock, false);
+  ++urgent_;
+  auto taken = take(lock, true);
+  --urgent_;
+  changed_.notify_all();
+  return taken;
+}
+
+Result<std::shared_ptr<Session>> SessionPool::take(Lock& lock, bool urgent) {
+  const auto deadline = Clock::now() + timeout_;
   while (!closed_) {
-    while (!idle_.empty()) {
+    // If the server allows no further connection, a renewal gets the next one that is free.
+    while (idle_.size() > (urgent || failures_ == 0 ? 0 : urgent_)) {
       auto session = std::move(idle_.back());
       idle_.pop_back();
       if (!session->connected()) continue;

@@ -28,7 +28,8 @@ class SessionPool {
  private:
   using Lock = std::unique_lock<std::mutex>;
 
-  Result<std::shared_ptr<Session>> borrow();
+  Result<std::shared_ptr<Session>> borrow(bool urgent);
+  Result<std::shared_ptr<Session>> take(Lock& lock, bool urgent);
   void connect(Lock& lock);
 
   std::unique_ptr<SessionSource> source_;
@@ -40,6 +41,7 @@ class SessionPool {
   std::vector<std::shared_ptr<Session>> idle_;
   std::uint32_t lent_ = 0;
   std::uint32_t most_lent_ = 0;  // since `close_unused`
+  std::uint32_t urgent_ = 0;     // renewals that wait for a session
   std::uint32_t kept_max_ = UINT32_MAX;
   std::uint32_t connecting_ = 0;
   std::uint64_t failures_ = 0;  // to connect, in a row

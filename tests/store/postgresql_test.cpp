@@ -295,6 +295,26 @@ TEST_F(Postgresql, ThePoolMakesDoWithTheConnectionsItGets) {
   EXPECT_EQ(load.get().at(0).revision, 1);
 }
 
+TEST_F(Postgresql, ARenewalGetsTheOnlyConnectionBeforeOtherCalls) {
+  sql("DROP USER IF EXISTS sparing; CREATE USER sparing PASSWORD 'p' CONNECTION LIMIT 1;"
+      "CREATE SCHEMA shardbus AUTHORIZATION sparing");
+  Caller a{open_store({.url = url_as("sparing:p"), .timeout = 60s}, "shardbus").value()};
+  const Fence fence = a.own(0);
+  const Psql other{url};
+  other("BEGIN; LOCK shardbus.partitions");  // an acquisition would keep the connection
+  stall_commits();
+  auto commit = a.start_write(fence, put("x", 1, "v"));
+  wait_until_blocked(1);
+  auto acquisition = a.start_acquire({{"cart", 1}});
+  auto renewal = a.call<Store::Timed<Outcome>>(&Store::renew, milliseconds(1h), std::vector{fence});
+  eventually(
+      [&] { return a.store->health().queued == 0 && !a.store->health().last_error.empty(); });
+  sql("ROLLBACK");
+  EXPECT_EQ(renewal.get().results, Outcomes{committed});
+  other("ROLLBACK");
+  EXPECT_TRUE(acquisition.get().results.at(0).granted);
+}
+
 // Takes all shards from its neighbour, counts in each, and sometimes releases them.
 std::uint64_t contend(Caller node, std::uint64_t neighbour) {
   std::uint64_t added = 0;
