@@ -5,18 +5,20 @@
 
 #include "api/watch_poller.hpp"
 #include "runtime/node/handler_threads.hpp"
+#include "transport/fork_guard.hpp"
 #include "transport/reactor.hpp"
 
 namespace shardbus {
 
 // Keeps the one value that arrives after its `next` has timed out.
-class RawWatch::Impl : public std::enable_shared_from_this<Impl> {
+class RawWatch::Impl : public std::enable_shared_from_this<Impl>, public transport::OwningProcess {
  public:
   Impl(std::shared_ptr<Messenger> via, const Outgoing& read)
       : poller_(std::make_shared<detail::WatchPoller>(std::move(via), read,
                                                       detail::WatchPoller::OnOutage::retry)) {}
 
   void next(ReplyCallback done) {
+    if (inherited()) return done(ReplyView::of(transport::inherited_error()));
     std::unique_lock lock(mutex_);
     if (!callback_ && !blocked_ && !outcome_) {
       callback_ = std::move(done);
@@ -29,6 +31,7 @@ class RawWatch::Impl : public std::enable_shared_from_this<Impl> {
 
   Result<std::string> wait(milliseconds timeout) {
     constexpr milliseconds kCentury = std::chrono::years(100);
+    if (inherited()) return transport::inherited_error();
     if (transport::Reactor::inside_pass())
       return Status(Errc::would_deadlock, "use the callback form inside handlers and callbacks");
     const runtime::HandlerThreads::Blocked others_may_run;
@@ -45,6 +48,7 @@ class RawWatch::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void close() {
+    if (inherited()) return;
     finish({Errc::cancelled, "the watch is closed", {}});
     poller_->stop();
   }

@@ -14,6 +14,7 @@
 #include "http/work_queue.hpp"
 #include "shardbus/http.hpp"
 #include "shardbus/node.hpp"
+#include "transport/fork_guard.hpp"
 
 namespace shardbus {
 
@@ -58,7 +59,7 @@ http::Response console_file(const std::string& path) {
 
 }  // namespace
 
-class HttpEndpoint::Impl {
+class HttpEndpoint::Impl : public transport::OwningProcess {
  public:
   Impl(const Node& node, HttpOptions options)
       : node_(node.messenger()),
@@ -183,7 +184,9 @@ Status HttpEndpoint::set_admin_token(std::string token) {
 HttpEndpoint::HttpEndpoint(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 HttpEndpoint::HttpEndpoint(HttpEndpoint&&) noexcept = default;
 HttpEndpoint& HttpEndpoint::operator=(HttpEndpoint&&) noexcept = default;
-HttpEndpoint::~HttpEndpoint() = default;
+HttpEndpoint::~HttpEndpoint() {
+  if (impl_ != nullptr && impl_->inherited()) std::ignore = impl_.release();
+}
 
 std::string HttpEndpoint::url() const {
   return impl_->server().url();

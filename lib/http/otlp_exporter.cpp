@@ -13,6 +13,7 @@
 #include "http/otlp_encoding.hpp"
 #include "http/text.hpp"
 #include "shardbus/http.hpp"
+#include "transport/fork_guard.hpp"
 #include "transport/threads.hpp"
 
 namespace shardbus {
@@ -140,7 +141,7 @@ class SpanQueue {
 
 }  // namespace
 
-class OtlpExporter::Impl {
+class OtlpExporter::Impl : public transport::OwningProcess {
  public:
   Impl(http::Collector collector, OtlpOptions options)
       : queue(std::make_shared<SpanQueue>(std::move(options))),
@@ -171,7 +172,7 @@ Result<OtlpExporter> OtlpExporter::start(OtlpOptions options) {
   if (kInitialised != CURLE_OK) return Status(Errc::exhausted, curl_easy_strerror(kInitialised));
   try {
     http::Collector collector(*address, options);
-    return OtlpExporter(std::make_shared<Impl>(std::move(collector), std::move(options)));
+    return OtlpExporter(transport::make_fork_safe<Impl>(std::move(collector), std::move(options)));
   } catch (const std::system_error& error) {
     return Status(Errc::exhausted, std::string("the exporter's thread: ") + error.what());
   }

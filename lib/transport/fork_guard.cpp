@@ -39,9 +39,7 @@ void ForkGuard::on_child() {
 }
 
 Status ForkGuard::stopped_error() const {
-  if (!inherited_) return Status(Errc::stopped);
-  return {Errc::stopped,
-          "this node or client belongs to the parent process; make a new one after fork()"};
+  return inherited_ ? inherited_error() : Status(Errc::stopped);
 }
 
 }  // namespace shardbus::transport

@@ -2,6 +2,8 @@
 // shares their sockets with its parent.
 #pragma once
 
+#include <unistd.h>
+
 #include <atomic>
 #include <memory>
 #include <utility>
@@ -30,6 +32,20 @@ class ForkGuard {
   std::atomic<bool>& stopped_;
   bool inherited_ = false;
 };
+
+// For objects whose calls are rare enough to check for themselves.
+class OwningProcess {
+ public:
+  [[nodiscard]] bool inherited() const { return id_ != ::getpid(); }
+
+ private:
+  pid_t id_ = ::getpid();
+};
+
+inline Status inherited_error() {
+  return {Errc::stopped,
+          "this node or client belongs to the parent process; make a new one after fork()"};
+}
 
 // A child never destroys an inherited object, since that would wait for threads that it lacks.
 template <class Owner, class... Arguments>

@@ -9,6 +9,7 @@
 #define emit            // NOLINT(readability-identifier-naming)
 #define slots           // NOLINT(readability-identifier-naming)
 #define signals public  // NOLINT(readability-identifier-naming)
+#include <shardbus/gateway.hpp>
 #include <shardbus/shardbus.hpp>
 
 namespace {
@@ -33,7 +34,7 @@ shardbus::Node start(shardbus::NodeOptions options = {}) {
   options.run_on_caller = false;
   auto node = shardbus::Node::start(options).value();
   node.host<Guest>("guest", {.shard_count = 1}, on<int>("add"), on<Crash>("crash"),
-                   on<Block>("block"))
+                   on<Block>("block").read_only())
       .check();
   node.wait_ready(30s).check();
   return node;
@@ -74,6 +75,13 @@ void use_after_fork(bool reconnects) {
   auto node = start();
   const shardbus::ClientOptions options{.nodes = {node.listen_address()}};
   const auto client = shardbus::Client::connect(options).value();
+  auto watch = client.entity("guest", "a").watch<int>("block");
+  while (watch.next(50ms)) {  // until a poll stays open
+  }
+#ifdef WITH_HTTP
+  const auto gateway = shardbus::Gateway::start(node, {.listen = "127.0.0.1:0"}).value();
+  const auto endpoint = shardbus::HttpEndpoint::start(node, {.listen = "127.0.0.1:0"}).value();
+#endif
   ask(client, "add", 1);
   if (const pid_t child = fork(); child != 0) {
     int status = 0;
@@ -88,7 +96,7 @@ void use_after_fork(bool reconnects) {
   std::cout << client.entity("guest", "a").tell("add", 10) << '\n'
             << client.flush() << '\n'
             << client.entity("guest", "a").with_retry().ask<int>("add", 10) << '\n'
-            << client.entity("guest", "a").watch<int>("add").next() << '\n'
+            << watch.next() << '\n'
             << node.wait_ready(10s) << '\n'
             << node.leave(10s) << '\n';
 }

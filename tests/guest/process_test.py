@@ -49,7 +49,7 @@ def test_blocking_work_fails_without_a_thread_and_its_entity_goes_on():
 
 @plain
 def test_a_forked_child_gets_errors_and_leaves_its_parent_alone():
-    first, *refused, child, last = printed(BIN / "guest_host", "fork")
+    first, *refused, child, last = printed(BIN / "guest_http_host", "fork")
     assert (first, len(refused), child, last) == ("1", 8, "child 0", "2")
     assert all(re.fullmatch(r"stopped: .* after fork\(\)", line) for line in refused), refused
 

@@ -11,6 +11,7 @@
 #include "http/gateway/routes.hpp"
 #include "shardbus/node.hpp"
 #include "transport/endpoint.hpp"
+#include "transport/fork_guard.hpp"
 #include "transport/ip_address.hpp"
 #include "wire/limits.hpp"
 
@@ -100,7 +101,7 @@ Status close_gracefully(http::Server& server, Node* leaving, milliseconds time) 
 
 }  // namespace
 
-class Gateway::Impl {
+class Gateway::Impl : public transport::OwningProcess {
  public:
   Impl(const Node& node, GatewayOptions given, http::Origins origins, milliseconds linger)
       : options(std::move(given)),
@@ -165,7 +166,9 @@ Result<Gateway> Gateway::start(const Node& node, GatewayOptions options, millise
 Gateway::Gateway(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Gateway::Gateway(Gateway&&) noexcept = default;
 Gateway& Gateway::operator=(Gateway&&) noexcept = default;
-Gateway::~Gateway() = default;
+Gateway::~Gateway() {
+  if (impl_ != nullptr && impl_->inherited()) std::ignore = impl_.release();
+}
 
 std::string Gateway::url() const {
   return impl_->server.url();

@@ -504,7 +504,7 @@ std::thread NodeCore::leave_async(milliseconds deadline, UniqueFunction<void(Sta
   auto run = [self = shared_from_this(), was_stopped = stopped(), until = leave_deadline(deadline),
               done = std::move(done)]() mutable {
     if (was_stopped) (void)self->halt();
-    const Status left = was_stopped ? Status() : self->leave_by(until);
+    const Status left = was_stopped && !self->inherited() ? Status() : self->leave_by(until);
     if (!done) return;
     const std::string failure = failure_of([&] { done(left); });
     if (!failure.empty()) self->log_.write(LogLevel::error, "api.callback_threw", failure);
