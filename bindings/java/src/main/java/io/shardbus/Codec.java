@@ -94,7 +94,8 @@ final class Codec {
       try (JsonParser parser = Tokens.parser(mapper, packed, source)) {
         return source == Source.of(mapper.getDeserializationConfig())
             ? mapper.readValue(parser, mapper.constructType(type))
-            : mapper.reader().withAttribute(Source.class, source).forType(type).readValue(parser);
+            : mapper.reader().withAttribute(Source.class, source).forType(mapper.constructType(type))
+                .readValue(parser);
       }
     } catch (IOException | RuntimeException | StackOverflowError e) {
       throw new ShardbusException(ErrorCode.DECODE_FAILED,

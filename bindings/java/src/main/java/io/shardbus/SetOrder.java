@@ -1,5 +1,6 @@
 package io.shardbus;
 
+import com.fasterxml.jackson.databind.JsonMappingException;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationConfig;
@@ -25,6 +26,11 @@ final class SetOrder {
   // Large integers that round to one double have the same format, so their bytes decide.
   private static final Comparator<Item> ORDER = Comparator.comparingInt(Item::rank)
       .thenComparingDouble(Item::number).thenComparing(Item::bytes, Arrays::compareUnsigned);
+  // Empty before Jackson 2.19, which always fails on such a key.
+  private static final SerializationFeature[] FAIL_ON_INCOMPARABLE_KEY =
+      Arrays.stream(SerializationFeature.values())
+          .filter(feature -> feature.name().equals("FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY"))
+          .toArray(SerializationFeature[]::new);
 
   private final ObjectMapper mapper;
   // Sorting encodes the items, so without this each level of nested sets would double the work.
@@ -84,11 +90,21 @@ final class SetOrder {
   }
 
   private byte[] encode(List<Object> values, JsonSerializer<Object> ofList) throws IOException {
-    // An item's place must not depend on the order of a map inside it.
     SerializationConfig config = mapper.getSerializationConfig()
-        .with(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
-        .without(SerializationFeature.FAIL_ON_ORDER_MAP_BY_INCOMPARABLE_KEY)
-        .withAttribute(SetOrder.class, this);
+        .withoutFeatures(FAIL_ON_INCOMPARABLE_KEY).withAttribute(SetOrder.class, this);
+    try {
+      // An item's place must not depend on the order of a map inside it.
+      return encode(values, ofList, config.with(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS));
+    } catch (JsonMappingException e) {
+      if (FAIL_ON_INCOMPARABLE_KEY.length > 0 || !(e.getCause() instanceof ClassCastException)) {
+        throw e;
+      }
+      return encode(values, ofList, config);
+    }
+  }
+
+  private byte[] encode(List<Object> values, JsonSerializer<Object> ofList,
+      SerializationConfig config) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     Generator out = Generator.nested(mapper, bytes);
     ofList.serialize(values, out, ((DefaultSerializerProvider) mapper.getSerializerProvider())

@@ -81,13 +81,7 @@ final class Tokens {
           out.writeNumber(in.unpackDouble());
         }
       }
-      case EXTENSION -> {
-        // Only the format's parser knows the extensions that an application has registered.
-        try (JsonParser parser = mapper.getFactory().createParser(slice(in, bytes))) {
-          parser.nextToken();
-          out.writeEmbeddedObject(parser.getEmbeddedObject());
-        }
-      }
+      case EXTENSION -> out.writeEmbeddedObject(readExtension());
       default -> {
         in.unpackNil();
         out.writeNull();
@@ -110,6 +104,17 @@ final class Tokens {
       out.writeNumber(number);
     } else {
       out.writeNumber((int) number);
+    }
+  }
+
+  private Object readExtension() throws IOException {
+    if (mapper.getFactory() instanceof Format format) {
+      return format.readExtension(in);
+    }
+    // The application has copied the mapper.
+    try (JsonParser parser = mapper.getFactory().createParser(slice(in, bytes))) {
+      parser.nextToken();
+      return parser.getEmbeddedObject();
     }
   }
 

@@ -36,7 +36,6 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import java.math.BigDecimal;
 import java.util.LinkedHashSet;
 import java.util.Set;
-import org.msgpack.jackson.dataformat.MessagePackFactory;
 
 /** Configures Jackson for lib/docs/values.md. An application's own modules take precedence. */
 final class ValueModel extends SimpleModule {
@@ -54,7 +53,7 @@ final class ValueModel extends SimpleModule {
 
   static ObjectMapper mapper(Purpose purpose, boolean portableKeys) {
     ObjectMapper mapper =
-        new ObjectMapper(new MessagePackFactory().setReuseResourceInParser(false))
+        new ObjectMapper(new Format().setReuseResourceInParser(false))
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
             .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES);
@@ -157,10 +156,12 @@ final class ValueModel extends SimpleModule {
     }
 
     @Override
+    @SuppressWarnings("deprecation") // findExpectedFormat needs its argument before Jackson 2.17
     public JsonDeserializer<?> modifyDeserializer(
         DeserializationConfig config, BeanDescription bean, JsonDeserializer<?> standard) {
       if (stored && standard instanceof BeanDeserializer tuple
-          && bean.findExpectedFormat().getShape() == JsonFormat.Shape.ARRAY) {
+          && bean.findExpectedFormat(JsonFormat.Value.empty()).getShape()
+              == JsonFormat.Shape.ARRAY) {
         return new CountedReader(standard, tuple.getPropertyCount());
       }
       // Jackson describes Long and long alike.
