@@ -149,6 +149,10 @@ final class Comparison {
     Layouts.Layout layout = layouts.of(value.getClass());
     if (layout.equality() != null) {
       expect(layout.equality().test(value, copy));
+      String opens = loss == null ? null : Libraries.missingOpens(value.getClass());
+      if (opens != null) {
+        loss = place(true) + " cannot be compared with its stored form; " + opens;
+      }
     } else if (value instanceof Record || seen.put(value, copy) != copy) { // ids allow cycles
       compareFields(layout, value, copy);
     }

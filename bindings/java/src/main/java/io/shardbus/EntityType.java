@@ -57,6 +57,7 @@ public final class EntityType<E> {
 
   /** Names a type with 1 to 64 bytes. The factory makes an entity's object on first use. */
   public static <E> EntityType<E> of(String name, Supplier<E> factory) {
+    Libraries.require();
     Checks.text("the entity type", name, 1, Wire.TYPE_BYTES);
     Checks.require(!name.startsWith("$"), "the type name " + name + " is reserved; drop the $");
     Definition<E> definition = new Definition<>(name, Objects.requireNonNull(factory));

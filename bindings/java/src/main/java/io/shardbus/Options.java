@@ -31,6 +31,7 @@ public final class Options {
 
   /** Names the nodes to try in turn, as {@code tcp://HOST:PORT}; a string may list several. */
   public static Options of(String... addresses) {
+    Libraries.require();
     Checks.require(addresses.length > 0, "no address; name at least one node");
     return new Options(
         Arrays.stream(String.join(",", addresses).split(",", -1)).map(Address::parse).toList());
