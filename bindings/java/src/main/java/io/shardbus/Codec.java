@@ -94,8 +94,8 @@ final class Codec {
       try (JsonParser parser = Tokens.parser(mapper, packed, source)) {
         return source == Source.of(mapper.getDeserializationConfig())
             ? mapper.readValue(parser, mapper.constructType(type))
-            : mapper.reader().withAttribute(Source.class, source).forType(mapper.constructType(type))
-                .readValue(parser);
+            : mapper.reader().withAttribute(Source.class, source)
+                .forType(mapper.constructType(type)).readValue(parser);
       }
     } catch (IOException | RuntimeException | StackOverflowError e) {
       throw new ShardbusException(ErrorCode.DECODE_FAILED,
@@ -112,6 +112,7 @@ final class Codec {
         .map(step -> step.getFieldName() == null
             ? "[" + step.getIndex() + "]" : "." + KeyNames.display(step.getFieldName()))
         .collect(Collectors.joining()).replaceFirst("^\\.", "");
-    return (path.isEmpty() ? "" : " at " + path) + ": " + mapping.getOriginalMessage();
+    return (path.isEmpty() ? "" : " at " + path) + Kotlin.advice(error) + ": "
+        + mapping.getOriginalMessage();
   }
 }

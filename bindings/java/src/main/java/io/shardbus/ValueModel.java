@@ -164,6 +164,9 @@ final class ValueModel extends SimpleModule {
               == JsonFormat.Shape.ARRAY) {
         return new CountedReader(standard, tuple.getPropertyCount());
       }
+      if (standard instanceof BeanDeserializer || Kotlin.compiled(bean.getBeanClass())) {
+        return SingletonReader.wrap(bean.getBeanClass(), standard, stored);
+      }
       // Jackson describes Long and long alike.
       Class<?> type = bean.getBeanClass();
       return checked(type.isPrimitive() && isJacksons(standard) ? standard.handledType() : type,
