@@ -100,6 +100,7 @@
             <directory>${project.basedir}/src</directory>
             <directory>${project.basedir}/examples</directory>
             <directory>${project.basedir}/../../tests/conformance/java</directory>
+            <directory>${project.basedir}/../../tests/conformance/java_guests</directory>
             <directory>${project.basedir}/../../tests/bench/wallet/java</directory>
           </sourceDirectories>
         </configuration>

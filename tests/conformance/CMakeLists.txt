@@ -28,3 +28,4 @@ shardbus_python_test(conformance delivery SCRIPT close_test.py enqueue_test.py m
                      NEEDS conformance_runner COST 30)
 shardbus_python_test(conformance codecs REST *_values_test.py COST 30)
 shardbus_python_test(conformance go_package SCRIPT go_test.py FULL)
+shardbus_python_test(conformance java_guest SCRIPT java_guest_test.py FULL)

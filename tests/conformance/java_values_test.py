@@ -15,13 +15,11 @@ CASES = [case for source in SOURCES
          for case in re.findall(r"public static void (\w+)\(", source.read_text())]
 
 
-@pytest.fixture(scope="module")
-def failures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+def run_cases(command: list[str], folder: pathlib.Path) -> dict[str, str]:
     """Runs all cases in one JVM. Its charset is that of a container without a locale."""
     java = language("java")
-    command = java.build()[:-1]
     testing = f"tcp://127.0.0.1:{free_port()}"
-    with (Site(tmp_path_factory.mktemp("node")) as site,
+    with (Site(folder) as site,
           Daemon("--testing", "--testing-recover=false", "--ping-interval", "15s",
                  listen=testing) as node):
         node.ready()
@@ -30,6 +28,11 @@ def failures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
             f"-Dshardbus.address={site.addresses['a']}", f"-Dshardbus.testing={testing}",
             f"-Dshardbus.fixtures={java.PACKAGE / 'src/test/fixtures'}",
             "io.shardbus.Cases", *(source.stem for source in SOURCES)))
+
+
+@pytest.fixture(scope="module")
+def failures(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    return run_cases(language("java").build()[:-1], tmp_path_factory.mktemp("node"))
 
 
 @pytest.mark.parametrize("case", CASES)

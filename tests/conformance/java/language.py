@@ -58,7 +58,8 @@ def lint():
         maven(PACKAGE, folder / "target", "checkstyle:check", "test")
 
     build()
-    sources = [PACKAGE, HERE, ROOT / "tests/vectors", ROOT / "tests/bench/wallet/java"]
+    sources = [PACKAGE, HERE, HERE.with_name("java_guests"), ROOT / "tests/vectors",
+               ROOT / "tests/bench/wallet/java"]
     cached("java-lint", sources, check)
 
 
