@@ -61,8 +61,8 @@ class ServerSource final : public SessionSource {
   }
 
   History::Verdict examine(Hosts::Found& server) {
+    server.facts.system = read_system(*server.connection);
     History::Server found = server.facts;
-    found.system = read_system(*server.connection);
     found.pruned_before_ms = unix_now_ms() - kWriterRetention.count();
     read_commits(*server.connection, options_, found);
     return history_->admit(found);
@@ -88,16 +88,18 @@ class ServerSource final : public SessionSource {
     if (verdict == Verdict::commits_missing) verdict = examine(server);
     if (verdict == Verdict::successor) verdict = adopt(server);
     if (verdict == Verdict::former_in_use || verdict == Verdict::successor) {
-      fail(Errc::store_unavailable,
-           options_.location + ": the server at " + server.connection->host() +
-               " is a copy, and other members still use the former one or have not found their "
-               "commits in this one; to change over, make the former read-only and list the copy "
-               "in every member's --store");
+      fail(Errc::store_unavailable, options_.location + ": the server at " +
+                                        server.connection->host() +
+                                        " is a copy that not all members have voted for yet; if "
+                                        "this lasts, make the former server read-only, check the "
+                                        "replication, and list the copy in every member's --store");
     }
     if (verdict == Verdict::voted_away)
       refuse(server, "was unavailable, and the members may have changed to its copy");
     if (verdict == Verdict::former_primary)
       refuse(server, "is a former primary, or has older data");
+    if (verdict == Verdict::commits_missing && history_->is_copy(server.facts))
+      refuse(server, "is a copy that lacks commits", "wait for its replication, or bring back");
     if (verdict == Verdict::commits_missing)
       refuse(server, "lacks commits that it has acknowledged");
     if (verdict == Verdict::intact || !log_) return;
@@ -108,10 +110,11 @@ class ServerSource final : public SessionSource {
          text + " reason=acknowledged commits are lost; entities continue from what is stored");
   }
 
-  [[noreturn]] void refuse(const Hosts::Found& server, const std::string& reason) {
+  [[noreturn]] void refuse(const Hosts::Found& server, const std::string& reason,
+                           const std::string& remedy = "bring back") {
     const std::string text = options_.location + ": the server at " + server.connection->host() +
-                             " " + reason +
-                             "; bring back the current primary. Only if that is gone for good, run "
+                             " " + reason + "; " + remedy +
+                             " the current primary. Only if that is gone for good, run "
                              "`shardbusctl store accept` on this server";
     if (!refusing_.exchange(true) && log_) log_(LogLevel::error, "store.refused", "reason=" + text);
     fail(Errc::store_unavailable, text);
