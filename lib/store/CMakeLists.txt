@@ -15,7 +15,7 @@ shardbus_module(store SOURCES backup/archive.cpp backup/archive_file.cpp backup/
 #
 # The SQL files of each version become the result of the driver's schema_sql(version).
 function(shardbus_store_driver folder library)
-  set(versions VERSION_1 VERSION_2 VERSION_3 VERSION_4 VERSION_5)
+  set(versions VERSION_1 VERSION_2 VERSION_3 VERSION_4 VERSION_5 VERSION_6)
   cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;${versions}")
   set(steps "")
   foreach(version IN LISTS versions)
@@ -60,7 +60,8 @@ if(SHARDBUS_POSTGRESQL_TARGET)
     VERSION_4 version_4/tables.sql version_4/commit.sql version_4/reads.sql
               version_4/older_nodes.sql plans.sql
     VERSION_5 version_5/tables.sql version_5/operation_log.sql version_5/older_nodes.sql
-              version_5/renewals.sql version_5/grants.sql plans.sql)
+              version_5/grants.sql plans.sql
+    VERSION_6 version_6.sql plans.sql)
 endif()
 
 add_subdirectory(databases)

@@ -77,7 +77,7 @@ void check_version_2(const std::string& url) {
 
 void adopt(const std::string& url, std::uint32_t version) {
   const std::uint32_t with_views = url.starts_with("sqlite") ? 3 : 4;
-  const std::uint32_t newest = url.starts_with("sqlite") ? 3 : 5;
+  const std::uint32_t newest = url.starts_with("sqlite") ? 3 : 6;
   {
     const Caller tool{open_store({.url = url}, "shardbus", StoreAccess::read_only).value()};
     EXPECT_EQ(tool.store->describe().schema, version);
@@ -118,7 +118,7 @@ TEST_P(Fixtures, MV44_SqliteIsAdopted) {
 }
 
 class ServerFixtures : public testing::TestWithParam<std::uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3, 4, 5));
+INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3, 4, 5, 6));
 
 TEST_P(ServerFixtures, MV44_PostgresqlIsAdopted) {
   const std::string url = load_postgresql(GetParam());
@@ -153,7 +153,7 @@ TEST(Fixture, NodesMigrateTogetherBesideOnesOfVersion1) {
       "shardbus.writers IN ROW EXCLUSIVE MODE");
   std::vector<std::future<std::shared_ptr<Store>>> opening(6);
   for (auto& one : opening) one = std::async(std::launch::async, [&] { return open_url(url); });
-  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 5);
+  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 6);
   writer("COMMIT");
 
   EXPECT_EQ(old_node("SELECT max(version) FROM shardbus.meta"), "1");

@@ -55,7 +55,9 @@ void upgrade_schema(Connection& connection) {
       connection.script(schema_sql(version + 1));
     } catch (const ResultError&) {
       if (connection.error_state() == "42501" && version >= kViewsVersion) return;
-      if (connection.error_state() != "42P07" || schema_version(connection) == version) throw;
+      const bool duplicate =
+          connection.error_state() == "42P07" || connection.error_state() == "42723";
+      if (!duplicate || schema_version(connection) == version) throw;
     }
   }
 }

@@ -9,6 +9,6 @@ BEGIN
                    v_grant.privilege_type, v_grant.role);
     EXECUTE format('GRANT EXECUTE ON FUNCTION shardbus.log_int, shardbus.log_ids, '
                    'shardbus.log_record, shardbus.log_lookup, shardbus.unsettled_operations, '
-                   'shardbus.settle_operations, shardbus.all_have_key TO %s', v_grant.role);
+                   'shardbus.settle_operations TO %s', v_grant.role);
   END LOOP;
 END $$;

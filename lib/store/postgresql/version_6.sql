@@ -1,5 +1,10 @@
--- Renews a large set of leases that has not changed without looking each one up. The rules are in
--- version_3/renewals.sql.
+-- Schema version 6 renews a large set of leases that has not changed without looking each one up.
+-- The rules are in version_3/renewals.sql. Nodes also work without this version.
+SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+SET LOCAL synchronous_commit = on;
+
+-- Of nodes that start together, the first migrates. The others fail, and then find it done.
+SELECT pg_advisory_xact_lock(x'53425553'::int, 0);
 
 -- Only these fences can have got the key, and epochs only grow, so two sums compare them all.
 CREATE FUNCTION shardbus.all_have_key(p_fences shardbus.fence[], p_owner bigint, p_key bigint)
@@ -43,3 +48,8 @@ BEGIN
   WHERE ctid = ANY (v_rows) AND int8range(p_now, p_until, '(]') @> shardbus.expiry(expires_ms);
   RETURN shardbus.check_fences(p_fences, p_owner);
 END $$;
+
+-- It reads the tables with its caller's rights, and everyone who renews leases now needs it.
+GRANT EXECUTE ON FUNCTION shardbus.all_have_key TO PUBLIC;
+
+INSERT INTO shardbus.migrations VALUES (6);
