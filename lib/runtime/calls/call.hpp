@@ -33,6 +33,7 @@ struct Call {
   bool untracked = false;   // it is at a worker that does not report the end of a handler
   bool ran_before = false;  // only its reply belongs to the turn
   bool reply_stored = false;
+  bool on_record = false;   // the store may have its operation id
   bool writes = false;      // its durable turn may have changed the entity
   std::uint64_t shard = 0;  // see EntityShard::key
   std::string entity;

@@ -51,7 +51,7 @@ void DurableTable::evict() {
       continue;
     const Mail* const mail = record->mail.get();
     Recovery& stored = record->stored;
-    if (record->uncommitted == 0 &&
+    if (record->uncommitted == 0 && !record->retained &&
         (mail == nullptr || (mail->lanes.empty() && mail->due_ms == Mail::kNotDue))) {
       record->shard.last_found = nullptr;
       record->shard.records.erase(record->id);
@@ -63,6 +63,18 @@ void DurableTable::evict() {
     }
   }
   idle_.clear();
+}
+
+void DurableTable::retain(Record& record) {
+  constexpr std::size_t kRetainedMax = 64;
+  if (std::exchange(record.retained, true)) return;
+  retained_.push_back(record.weak_from_this());
+  if (retained_.size() <= kRetainedMax) return;
+  if (const std::shared_ptr<Record> oldest = retained_.front().lock()) {
+    oldest->retained = false;
+    may_evict(*oldest);
+  }
+  retained_.pop_front();
 }
 
 Batch& DurableTable::batch(DurableShard& shard) {

@@ -109,6 +109,7 @@ struct Record : std::enable_shared_from_this<Record> {
   bool spoiled = false;     // the active object has changes that must not be stored
   bool reindexing = false;  // it was activated for `$view`, and has had no other message
   bool isolated = false;    // its next message waits for a new write; see RefusedWrites
+  bool retained = false;    // see DurableTable::retain
   std::unique_ptr<Draft> draft;
   std::shared_ptr<GuardedObject> object;  // if it is active in this process
   std::shared_ptr<StoredHistory> history;
@@ -219,6 +220,8 @@ class DurableTable {
   // Has `evict` look at the record.
   void may_evict(Record& record) { idle_.push_back(record.weak_from_this()); }
   void evict();
+  // Spares a redelivery the reading of the entity. Only the latest few records stay for that.
+  void retain(Record& record);
   // Ends the record, and takes its write out of the open batch. No other write of it may be open.
   static void forget(Record& record);
 
@@ -287,6 +290,7 @@ class DurableTable {
   std::deque<NextCommit> commits_{1};  // by database
   std::deque<DurableShard> shards_;
   std::vector<std::weak_ptr<Record>> idle_;
+  std::deque<std::weak_ptr<Record>> retained_;
 };
 
 }  // namespace shardbus::runtime

@@ -28,11 +28,15 @@ void OperationIndex::add_hash(std::string_view id) {
   hashes_ = tsl::robin_set<std::uint32_t>();
 }
 
+bool OperationIndex::is_ruled_out(std::string_view id) const {
+  return complete_ && (hashes_.empty() || !hashes_.contains(hash_of(id)));
+}
+
 const OperationIndex::Entry& OperationIndex::find(std::string_view id) const {
   static const Entry kUnknown;
   static const Entry kAbsent{State::absent};
   if (const auto found = entries_.find(id); found != entries_.end()) return found->second;
-  return complete_ && (hashes_.empty() || !hashes_.contains(hash_of(id))) ? kAbsent : kUnknown;
+  return is_ruled_out(id) ? kAbsent : kUnknown;
 }
 
 OperationIndex::State OperationIndex::state_of_repeat(std::string_view id) const {
@@ -46,6 +50,11 @@ void OperationIndex::set(std::string_view id, Entry entry) {
 
 void OperationIndex::erase(std::string_view id) {
   if (const auto found = entries_.find(id); found != entries_.end()) entries_.erase(found);
+}
+
+// An id that the hashes do not rule out was looked up, and each lookup drops the older entries.
+void OperationIndex::set_absent(std::string_view id) {
+  is_ruled_out(id) ? erase(id) : set(id, {State::absent});
 }
 
 void OperationIndex::store_no_late_replies() {

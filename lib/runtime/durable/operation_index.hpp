@@ -36,12 +36,15 @@ class OperationIndex {
   void set(std::string_view id, Entry entry);
   void add_hash(std::string_view id);
   void erase(std::string_view id);
+  // For an open operation that has ended without a record, so that it needs no lookup to run again.
+  void set_absent(std::string_view id);
   void drop_cache();
   // The calls whose ports were kept are answered as usual, but their records stay as they are.
   void store_no_late_replies();
 
  private:
   [[nodiscard]] std::uint32_t hash_of(std::string_view id) const;
+  [[nodiscard]] bool is_ruled_out(std::string_view id) const;
 
   using Id = std::basic_string<char, std::char_traits<char>, CachedAllocator<char>>;
   std::map<Id, Entry, std::less<>, CachedAllocator<std::pair<const Id, Entry>>> entries_;

@@ -33,17 +33,16 @@ void StoredHistory::on_repeat(const wire::Headers& headers) {
 }
 
 std::string_view StoredHistory::predecessor(const wire::Headers& headers) const {
-  for (const auto& [skipped, before] : skipped_) {
-    if (skipped == headers.after) return before;
-  }
-  return headers.after;
+  const auto skipped = std::ranges::find(skipped_, headers.after, &Skipped::first);
+  const std::string_view before = skipped == skipped_.end() ? headers.after : skipped->second;
+  return before == last_applied_ ? std::string_view() : before;
 }
 
 std::optional<OwnedReply> StoredHistory::objection(const wire::Headers& headers) {
   if (headers.reminder && !is_current_tick(headers))
     return OwnedReply{Errc::expired, "the reminder was cancelled"};
-  if (!headers.after.empty() &&
-      index_.find(predecessor(headers)).state == OperationIndex::State::absent)
+  const std::string_view before = predecessor(headers);
+  if (!before.empty() && index_.find(before).state == OperationIndex::State::absent)
     return OwnedReply{Errc::overloaded, "an earlier message has not been applied"};
   return std::nullopt;
 }
@@ -58,8 +57,15 @@ bool StoredHistory::is_current_tick(const wire::Headers& headers) const {
 }
 
 void StoredHistory::open(const CallPtr& call) {
-  if (call->keep_ms == 0 || !wire::is_slot_id(call->operation)) index_.add_hash(call->operation);
+  // A dead letter that is sent again replaces its stored failure.
+  call->on_record =
+      call->from_outbox && index_.find(call->operation).state != OperationIndex::State::absent;
   index_.set(call->operation, {OperationIndex::State::open, call});
+}
+
+// After a write, only the store decides whether it may run again.
+void StoredHistory::forget(const Call& call) {
+  call.on_record ? index_.erase(call.operation) : index_.set_absent(call.operation);
 }
 
 void StoredHistory::write(Call& call) {
@@ -74,12 +80,15 @@ void StoredHistory::write(Call& call) {
   constexpr std::int64_t kTransitMs = 60'000;
   // A late reply replaces the first record, which a store may have put into a log.
   if (call.ran_before && wire::is_slot_id(call.operation)) call.keep_ms = 0;
+  if (call.keep_ms == 0 || !wire::is_slot_id(call.operation)) index_.add_hash(call.operation);
+  call.on_record = true;
   write.operations.push_back({call.operation, call.fingerprint, reply.code, std::move(reply.data),
                               call.keep_ms == 0 ? 0 : call.keep_ms + kTransitMs});
 }
 
 bool StoredHistory::finish(const CallPtr& call, const ReplyView& /*reply*/) {
   if (call->reply_stored || !record_.shard.serves()) {
+    if (call->reply_stored && call->from_outbox) last_applied_ = call->operation;
     forget(*call);
     return true;
   }

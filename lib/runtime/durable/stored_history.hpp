@@ -18,7 +18,8 @@ class StoredHistory final : public CallHistory {
   [[nodiscard]] OperationIndex& index() { return index_; }
   // Adds the call's id and reply to the next commit.
   void write(Call& call);
-  // The operation that must have been applied before this one; empty if there is none.
+  // The operation that must have been applied before this one. Empty if there is none, or if it is
+  // known to be committed.
   [[nodiscard]] std::string_view predecessor(const wire::Headers& headers) const;
   [[nodiscard]] bool is_current_tick(const wire::Headers& headers) const;
 
@@ -29,15 +30,17 @@ class StoredHistory final : public CallHistory {
   void on_repeat(const wire::Headers& headers) override;
   void open(const CallPtr& call) override;
   bool finish(const CallPtr& call, const ReplyView& reply) override;
-  // From now on, only the store decides whether it may run again.
-  void forget(const Call& call) override { index_.erase(call.operation); }
+  void forget(const Call& call) override;
 
  private:
+  using Skipped = std::pair<std::string, std::string>;
+
   DurableTable& table_;
   Record& record_;
   OperationIndex index_;
   // Stored tells that were answered as repeats, each with the message before it.
-  std::vector<std::pair<std::string, std::string>> skipped_;
+  std::vector<Skipped> skipped_;
+  std::string last_applied_;  // of an outbox, which usually names it in its next message
 };
 
 }  // namespace shardbus::runtime

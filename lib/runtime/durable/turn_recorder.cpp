@@ -180,8 +180,10 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
     Call& call = *letter.call;
     if (call.is_tell && result.outcome == TurnOutcome::done) parts_.calls.answer({}, error.view());
     if (!has_refusal(call) || record.spoiled) parts_.calls.set_reply(call, error);
-    if (auto again = parts_.calls.redelivery(call, call.reply->view()))
+    if (auto again = parts_.calls.redelivery(call, call.reply->view())) {
       call.reply = std::move(again);
+      parts_.table.retain(record);
+    }
     // A refusal may be tried again, unless the outbox is about to report it as final.
     const ErrorInfo& info = error_info(call.reply->code);
     const bool final = (is_final(info.code) && info.code != Errc::cancelled) ||

@@ -27,6 +27,7 @@ class StoreControl {
   store::MemoryFaults faults() {
     return {[this](store::CallKind kind) {
               const bool commit = kind == store::CallKind::commit;
+              if (kind == store::CallKind::find_operations) ++lookups;
               return store::Fate{commit ? 1us : 0us, 0us,
                                  down     ? store::Failure::refused
                                  : commit ? next_commit.exchange({})
@@ -53,6 +54,7 @@ class StoreControl {
 
   std::atomic<bool> down{false};
   std::atomic<store::Failure> next_commit{};
+  std::atomic<int> lookups{0};
 
  private:
   std::mutex mutex_;

@@ -84,6 +84,26 @@ TEST_P(Redelivered, RunOnceWithoutAPolicy) {
   EXPECT_EQ(payments.runs, std::vector{2});
 }
 
+TEST_P(Redelivered, NeedNoLookupOfTheirId) {
+  host({{.max_attempts = 5, .backoff = 1ms}});
+  node_->entity("payee", "p").ask<void>("pay", 0).value();
+  send({9});
+  ASSERT_TRUE(reports("pay 9 handler_failed;"));
+  EXPECT_EQ(control_.lookups, 0);
+}
+
+TEST_P(Redelivered, NeedOneLookupIfTheReceiverHasTooManyIdsToLoad) {
+  host({});
+  const EntityRef payee = node_->entity("payee", "p");
+  for (std::size_t i = 0; i < store::kLoadedOperationsMax; ++i)
+    payee.with_operation(std::to_string(i)).ask<void>("pay", 0).value();
+  restart();
+  host({{.max_attempts = 5, .backoff = 1ms}});
+  send({9});
+  ASSERT_TRUE(reports("pay 9 handler_failed;"));
+  EXPECT_LE(control_.lookups, 1);
+}
+
 TEST_P(Redelivered, KeepTheirCountInTheStore) {
   host({{.backoff = 1h}});
   send({9});
