@@ -61,7 +61,7 @@ if(SHARDBUS_POSTGRESQL_TARGET)
               version_4/older_nodes.sql plans.sql
     VERSION_5 version_5/tables.sql version_5/operation_log.sql version_5/older_nodes.sql
               version_5/grants.sql plans.sql
-    VERSION_6 version_6.sql plans.sql)
+    VERSION_6 version_6/renewals.sql version_6/replication.sql plans.sql)
 endif()
 
 add_subdirectory(databases)

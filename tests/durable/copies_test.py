@@ -4,7 +4,7 @@ import urllib.error
 
 import pytest
 from bank import Bank
-from daemons import Daemon, ctl
+from daemons import SOURCE, Daemon, ctl
 from failover_test import check_refuses, total
 from http_cluster import HTTP, fetch
 from load import Load
@@ -175,6 +175,69 @@ def test_the_bank_follows_its_database_to_another_system(start, database, change
     bank.audit(cluster)
     for node in cluster:
         check_alarms(node, 0)
+
+
+@full
+def test_blue_cannot_overwrite_green_after_the_switch(start, database):
+    def revision():
+        return green.sql("SELECT revision FROM shardbus.entities", database.url_of(green))
+
+    node, blue = start(1, persistence="state")[1], database.server
+    node.add("c")
+    green = database.logical_replica(listed=True)
+    blue.stop()
+    assert node.add("c", 2) == 3
+    assert revision() == [["3"]]
+    blue.start()
+    # Like a commit that blue had neither confirmed nor replicated when it stopped.
+    sql(database, "BEGIN; UPDATE shardbus.entities SET revision = 2; "
+                  "UPDATE shardbus.writers SET time_ms = time_ms + 1; COMMIT")
+    wait_until(lambda: "drop the subscription" in green.log() or revision() != [["3"]],
+               "green has received that commit")
+    assert node.restart().add("c") == 4
+
+
+@full
+def test_a_replica_of_green_follows_it(start, database):
+    node = start(1)[1]
+    node.add("c")
+    database.switch_to_green(database.logical_replica(listed=True))
+    assert node.add("c") == 2
+    third = database.logical_replica(listed=True)
+    database.switch_to_green(third)
+    assert node.add("c") == 3
+
+
+@full
+def test_a_lone_node_stays_on_blue_while_its_connections_work(start, database):
+    as_ordinary_owner(database)
+    node = start(1)[1]
+    node.add("c")
+    database.logical_replica(listed=True)
+    wait_until(lambda: len(sql(database, "SELECT 1 FROM pg_stat_activity "
+                                         "WHERE application_name = 'shardbus'")) == 1,
+               "the node has one connection")
+    sql(database, "ALTER ROLE app CONNECTION LIMIT 1")
+    with database.server.transaction("LOCK shardbus.entities", database.url):
+        ask = node.client.entity("counter", "c").ask_future("add", {"amount": 1}, 60)
+        wait_until(lambda: database.server.log().count("too many connections") > 2
+                   or node.logged("store.failed_over"), "further connections are refused")
+    assert not node.logged("store.failed_over")
+    assert ask.result() == 2
+
+
+@full
+def test_replication_goes_on_if_the_subscriber_is_migrated_first(database):
+    sql(database, (SOURCE / "tests/store/fixtures/postgresql-v4.sql").read_text())
+    green = database.logical_replica(listed=True)
+    for url in (database.url_of(green), database.url):
+        assert ctl("store", "migrate", "--store", url).returncode == 0
+    green.sql("ALTER SUBSCRIPTION green REFRESH PUBLICATION", database.url_of(green))
+    sql(database, "UPDATE shardbus.history SET epoch_floor = 77")
+    wait_until(lambda: "duplicate key" in green.log() or green.sql(
+        "SELECT epoch_floor FROM shardbus.history", database.url_of(green)) == [["77"]],
+        "green has received the migration")
+    assert "duplicate key" not in green.log()
 
 
 def test_a_node_goes_on_when_the_wal_functions_are_revoked(start, database):

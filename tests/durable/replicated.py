@@ -76,12 +76,15 @@ class Replicated(Database, contextlib.ExitStack):
         """Gives a new server that has loaded a dump. If `listed`, the nodes' URL has its port."""
         server = self.enter_context(Blank(self.server, self._spare_ports.pop(0) if listed else 0))
         server.sql(f"CREATE DATABASE {self._name}")
+        for (role,) in self.server.sql("SELECT rolname FROM pg_roles WHERE oid >= 16384"):
+            server.sql(f"CREATE ROLE {role} LOGIN PASSWORD '{server.password}'")
         text = subprocess.check_output([program("pg_dump"), *options, self.url], text=True)
         server.sql(text, self.url_of(server))
         return server
 
     def logical_replica(self, listed=False):
-        replica = self.dump("--schema-only", listed=listed)
+        replica = self.dump("--schema-only", "--no-publications", "--no-subscriptions",
+                            listed=listed)
         self._sql("CREATE PUBLICATION everything FOR ALL TABLES")
         replica.sql(f"CREATE SUBSCRIPTION green CONNECTION '{self.url}' PUBLICATION everything",
                     self.url_of(replica))

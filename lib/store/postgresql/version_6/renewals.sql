@@ -1,5 +1,6 @@
--- Schema version 6 renews a large set of leases that has not changed without looking each one up.
--- The rules are in version_3/renewals.sql. Nodes also work without this version.
+-- Schema version 6. The files of this folder run as one transaction, and nodes also work without it.
+-- This one renews a large set of leases that has not changed without looking each one up. The rules
+-- are in ../version_3/renewals.sql.
 SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
 SET LOCAL synchronous_commit = on;
 
