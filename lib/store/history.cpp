@@ -59,16 +59,27 @@ std::vector<ServerMark> History::voters() const {
   return all;
 }
 
+// The others hear of the latest missing commit, so that they still wait for it if this node stops.
+bool History::note_missing(const Server& server) {
+  const Acknowledged* latest = nullptr;
+  for (const auto& [writer, last] : acknowledged_) {
+    if (!lacks(server, writer, last) || (latest != nullptr && latest->time_ms > last.time_ms))
+      continue;
+    latest = &last;
+    witness_ = writer;
+  }
+  return latest != nullptr;
+}
+
 History::Verdict History::judge_contents(const Server& server) {
+  if (own_mark(reached_).reached) return Verdict::former_in_use;
   std::vector<ServerMark> members = voters();
   for (ServerMark& other : members) {
     // A member that may not read the system's identifier checks its commits, but cannot vote.
     if (other.system == 0 && other.run == server.run >> 11U) other.system = server.system;
     if (other.reached && other.system != server.system) return Verdict::former_in_use;
   }
-  const auto is_missing = [&](const auto& one) { return lacks(server, one.first, one.second); };
-  if (std::ranges::any_of(acknowledged_, is_missing) || !server.includes(admitted_))
-    return Verdict::commits_missing;
+  if (note_missing(server) || !server.includes(admitted_)) return Verdict::commits_missing;
   run_ = 0;  // A commit that the former server confirms from now on would be missing.
   return vote_.cast(server.system, members) ? Verdict::successor : Verdict::former_in_use;
 }
@@ -125,6 +136,7 @@ void History::set_others(std::vector<ServerMark> marks, bool reached) {
       run_ = 0;
   }
   others_ = std::move(marks);
+  reached_ = reached;
   vote_.hear(own_mark(reached), voters());
 }
 

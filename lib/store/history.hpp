@@ -84,6 +84,7 @@ class History {
   [[nodiscard]] bool is_other_system(const Server& server) const;
   [[nodiscard]] ServerMark own_mark(bool reached) const;
   [[nodiscard]] std::vector<ServerMark> voters() const;
+  bool note_missing(const Server& server);
   Verdict judge_contents(const Server& server);
 
   const std::uint64_t renewer_;
@@ -92,6 +93,7 @@ class History {
   std::map<std::uint64_t, Acknowledged> acknowledged_;  // by writer
   Server admitted_;                                     // as it was then
   std::vector<ServerMark> others_;
+  bool reached_ = false;  // see `set_others`
   SwitchoverVote vote_;
   std::uint64_t run_ = 0, timeline_ = 0, required_ = 0, renewals_ = 0, rollbacks_ = 0;
 };

@@ -114,6 +114,24 @@ TEST_F(Votes, AreNotCastWhileAMemberUsesTheFormerSystem) {
   EXPECT_EQ(meet_former(), intact);
 }
 
+TEST_F(Votes, AreNotCastWhileTheNodeItselfReachesTheFormerSystem) {
+  history.set_others({}, true);
+  EXPECT_EQ(meet_copy(1, 5), former_in_use);
+  EXPECT_TRUE(history.is_current(1));
+  history.set_others({}, false);
+  EXPECT_EQ(meet_copy(1, 5), successor);
+}
+
+TEST_F(Votes, AnObjectionOutlastsTheNodeThatMadeIt) {
+  History other(10);
+  ASSERT_EQ(other.admit({1, 2, {{4, 3}}, 0, 1}), intact);
+  ASSERT_TRUE(history.acknowledge(1, kWriter + 1, 2, 101));
+  ASSERT_EQ(meet_copy(1, 4), commits_missing);
+  other.require(history.timeline(101), 101);
+  EXPECT_EQ(other.admit({9, 1, {{4, 3}, {kWriter, 5}, {kWriter + 1, 1}}, 0, 2}), commits_missing);
+  EXPECT_EQ(other.admit({9, 1, {{4, 3}, {kWriter, 5}, {kWriter + 1, 2}}, 0, 2}), successor);
+}
+
 TEST_F(Votes, CountOnlyInTheirOwnRound) {
   const std::uint64_t copy = vote();
   hear({.round = 1});
