@@ -1,5 +1,7 @@
 #include "store/session_pool.hpp"
 
+#include "transport/threads.hpp"
+
 namespace shardbus::store {
 
 SessionPool::SessionPool(std::unique_ptr<SessionSource> source, const PoolOptions& options)
@@ -8,6 +10,10 @@ SessionPool::SessionPool(std::unique_ptr<SessionSource> source, const PoolOption
       breaker_(options.breaker),
       log_(options.log),
       idle_{source_->connect()} {}
+
+SessionPool::~SessionPool() {
+  if (dialer_.joinable()) dialer_.join();
+}
 
 Status SessionPool::run(Call& call, bool may_repeat) {
   auto borrowed = borrow(call.kind() == CallKind::renew);
@@ -43,8 +49,7 @@ Result<std::shared_ptr<Session>> SessionPool::borrow(bool urgent) {
 Result<std::shared_ptr<Session>> SessionPool::take(Lock& lock, bool urgent) {
   const auto deadline = Clock::now() + timeout_;
   while (!closed_) {
-    // If the server allows no further connection, a renewal gets the next one that is free.
-    while (idle_.size() > (urgent || failures_ == 0 ? 0 : urgent_)) {
+    while (idle_.size() > (urgent ? 0 : urgent_)) {
       auto session = std::move(idle_.back());
       idle_.pop_back();
       if (!session->connected()) continue;
@@ -55,14 +60,34 @@ Result<std::shared_ptr<Session>> SessionPool::take(Lock& lock, bool urgent) {
     if (now >= deadline || (!available_ && (connecting_ > 0 || now < next_attempt_))) {
       return Status(Errc::store_unavailable, last_error_);
     }
-    if (now >= next_attempt_) {
-      connect(lock);
-    } else {
+    if (now < next_attempt_) {
       // The breaker is still closed, or the connections that we have still work.
       changed_.wait_until(lock, std::min(deadline, next_attempt_));
+    } else if (urgent && (dialling_ || (lent_ > 0 && connect_in_background()))) {
+      changed_.wait_until(lock, deadline);
+    } else {
+      urgent_ -= urgent ? 1 : 0;  // it could not take a session meanwhile
+      connect(lock);
+      urgent_ += urgent ? 1 : 0;
     }
   }
   return Status(Errc::store_unavailable, "the store is closed");
+}
+
+// False: the process can have no more threads.
+bool SessionPool::connect_in_background() {
+  if (dialer_.joinable()) dialer_.join();
+  try {
+    dialer_ = transport::start_thread("sb-store-dial", [this] {
+      Lock lock(mutex_);
+      connect(lock);
+      dialling_ = false;
+      changed_.notify_all();
+    });
+  } catch (const std::system_error&) {
+    return false;
+  }
+  return dialling_ = true;
 }
 
 void SessionPool::connect(Lock& lock) {

@@ -3,17 +3,21 @@
 
 #include <condition_variable>
 #include <mutex>
+#include <thread>
 
 #include "store/pooled_store.hpp"
 
 namespace shardbus::store {
 
-// It never has more sessions than threads that use it at once. Threads: safe from any.
+// It opens a session only for a call that finds none. A renewal takes whichever comes first, a
+// returned session or a new one. Threads: safe from any.
 class SessionPool {
  public:
   using Clock = std::chrono::steady_clock;
 
   SessionPool(std::unique_ptr<SessionSource> source, const PoolOptions& options);
+  // Call `close` first, or this waits for a connection attempt.
+  ~SessionPool();
 
   // While the breaker is open this fails at once, except for one attempt after each backoff.
   Status run(Call& call, bool may_repeat = true);
@@ -31,6 +35,7 @@ class SessionPool {
   Result<std::shared_ptr<Session>> borrow(bool urgent);
   Result<std::shared_ptr<Session>> take(Lock& lock, bool urgent);
   void connect(Lock& lock);
+  bool connect_in_background();
 
   std::unique_ptr<SessionSource> source_;
   milliseconds timeout_;
@@ -50,6 +55,8 @@ class SessionPool {
   std::string last_error_;
   bool available_ = true;
   bool closed_ = false;
+  bool dialling_ = false;
+  std::thread dialer_;
 };
 
 }  // namespace shardbus::store
