@@ -27,7 +27,7 @@ shardbus_test(sim cases PROGRAM unit_runtime SOURCES ${cases} LIBS shardbus_sim 
                    */place_kept */limit_lowered */operation_renamed LoadTest.*Cordoned*
                    LoadTest.*OtherTypes* LoadTest.*Stalled* LoadTest.*Budget* LoadTest.AHotShard*
                    LoadTest.ANewCoordinator* LoadTest.WithoutLoad* Seeds/Failover.*
-                   PilotTest.*Advice* PilotTest.*Pinned* PilotTest.*SixNodes*)
+                   PilotTest.*Advice* PilotTest.*Pinned* PilotTest.*SixNodes* Copies.NewSeeds*)
 shardbus_command_test(sim failover BUSY COMMAND unit_runtime
                       --gtest_filter=Seeds/Failover.*/?:Seeds/Failover.*/23:Seeds/Failover.*/190)
 
@@ -130,6 +130,10 @@ shardbus_seeds(basic_worker_reads_late --seed 982905064 --seeds 1)
 
 # In this one every tenth message of a long backlog fails, and is redelivered.
 shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942467 --seeds 1)
+
+# In these the receiver of such a backlog has too many operation ids to load, and the store is slow.
+shardbus_seeds(backlog_with_lookups --refusals --enqueue --versions --seed 485174598 --seeds 1)
+shardbus_seeds(backlog_with_refusals --refusals --enqueue --versions --seed 339423693 --seeds 1)
 
 # In this one a new owner's route for a watched entity still leads through a link that loses frames.
 shardbus_seeds(watch_after_move --watches --seed 521295255 --seeds 1)

@@ -157,13 +157,13 @@ Database::Database(Config config, Events& events, Ledger& ledger)
   }
 }
 
-store::MemoryDatabase& Database::misdirect(int machine, bool same_system) {
+store::MemoryDatabase& Database::misdirect(int machine, bool same_system, bool echoes) {
   const auto copy = std::make_shared<store::MemoryDatabase>([this] { return now_ms(); },
                                                             std::chrono::hours(24), kIdentity);
   store::MemoryFaults faults{
       {}, [this](Duration delay, std::function<void()> step) { schedule(delay, std::move(step)); }};
-  stores_[static_cast<std::size_t>(machine)] =
-      std::make_shared<WitnessedStore>(copy, std::move(faults), same_system ? 1 : 2, 1);
+  stores_[static_cast<std::size_t>(machine)] = std::make_shared<WitnessedStore>(
+      copy, std::move(faults), same_system ? 1 : 2, echoes ? 0 : 1);
   return *copy;
 }
 

@@ -47,7 +47,8 @@ class Database {
   // A write for which this is true fails its whole commit.
   void refuse_if(Constraint violates) { violates_ = std::move(violates); }
   // The machine, which has not started yet, gets another database with the same identity.
-  store::MemoryDatabase& misdirect(int machine, bool same_system);
+  // `echoes`: its proof only reads what the members have written, which a replica has too.
+  store::MemoryDatabase& misdirect(int machine, bool same_system, bool echoes);
   void set_weather(int machine, const StoreWeather& weather);
   // True in the callback of a call: in a real node, that is a thread of the store.
   [[nodiscard]] bool answering() const { return answering_; }
