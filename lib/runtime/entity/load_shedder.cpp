@@ -159,10 +159,10 @@ Letters LoadShedder::take_hopeless(Work& work, Duration delay) {
   bool behind_write = false;
   return work.mailbox.take_if([&](const Letter& letter) {
     if (letter.expired(now)) return false;
+    const Duration own_wait = behind_write || !letter.traits.coalesce ? wait : Duration{};
     const bool hopeless =
-        may_refuse(letter.message(), letter.traits) && (behind_write || !letter.traits.coalesce) &&
-        letter.kept.deadline() != kNever &&
-        core::WithinQueue{now - letter.queued, letter.kept.deadline() - now, wait, refusing}
+        may_refuse(letter.message(), letter.traits) && letter.kept.deadline() != kNever &&
+        core::WithinQueue{now - letter.queued, letter.kept.deadline() - now, own_wait, refusing}
             .is_hopeless(kWayBack + delay + pause);
     if (hopeless) return true;
     wait += pace;

@@ -262,6 +262,20 @@ TEST_F(SchedulingTest, ACoalescedReadBehindABacklogIsRefusedBeforeItsDeadline) {
   EXPECT_EQ(read.error, Errc::overloaded);
 }
 
+TEST_F(SchedulingTest, ACoalescedReadAtTheHeadOfAFullQueueIsRefusedInItsLastMoments) {
+  attach(1);
+  for (int i = 0; i < 40; ++i) tell("a", "");
+  Outcome& read = outcomes_.emplace_back();
+  pass(node_, [&] { node_.ask({"job", "a", "shared", ""}, 5s, read); });
+  for (int i = 0; i < 100; ++i) tell("a", "");
+  for (int step = 1; step <= 49; ++step) {
+    wait(100ms);
+    if (step < 40) finish(100ms);
+    pass(node_, [&] { node_.ask({"job", "a", "work", ""}, 1s, outcomes_.emplace_back()); });
+  }
+  EXPECT_EQ(read.error, Errc::overloaded);
+}
+
 using RemoteReaderTest = TwoPlanesTest;
 
 TEST_F(RemoteReaderTest, AnOwnerHoldsTheAsksOfAClientThatIsBehindOnAnotherNode) {
