@@ -153,6 +153,9 @@ shardbus_seeds(canary_on_probation --overload --versions --seed 653573124 --seed
 # In this one a drained worker's own tells wait until it has come to its next node.
 shardbus_seeds(worker_before_fin_ack --splits --durable --seed 678771307 --seeds 1)
 
+# In this one a node is removed as failed during its stop, with stored tells for a strict shard.
+shardbus_seeds(expelled_with_strict_shard --enqueue --seed 325712603055 --seeds 1)
+
 # In this one a node is removed as failed while it sends shards to another such node.
 shardbus_seeds(expelled_while_sending --enqueue --seed 424726380 --seeds 1)
 

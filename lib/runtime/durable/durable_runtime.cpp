@@ -105,8 +105,9 @@ Time DurableRuntime::next_deadline() const {
 void DurableRuntime::release_when_idle() {
   std::set<const EntityShard*> busy;
   for (const std::unique_ptr<Work>& work : entities_.table.works()) {
-    if (work->cell != nullptr && !work->mailbox.empty() && !work->lacks_host())
-      busy.insert(work->shard);
+    if (work->cell == nullptr || work->mailbox.empty()) continue;
+    // A strict shard never gets its lease back on a node that was removed.
+    if (!work->lacks_host() && work->shard->pause != Pause::no_lease) busy.insert(work->shard);
   }
   closed_ = std::ranges::all_of(committers_, &Committer::idle);
   for (const DurableShard& one : table_.shards()) {
