@@ -59,12 +59,13 @@ std::vector<ServerMark> History::voters() const {
   return all;
 }
 
-// The others hear of the latest missing commit, so that they still wait for it if this node stops.
+// The others hear of its own latest missing commit, so that they still wait for it if this node
+// stops.
 bool History::note_missing(const Server& server) {
+  const auto rank = [](const Acknowledged& one) { return std::pair(!one.foreign, one.time_ms); };
   const Acknowledged* latest = nullptr;
   for (const auto& [writer, last] : acknowledged_) {
-    if (!lacks(server, writer, last) || (latest != nullptr && latest->time_ms > last.time_ms))
-      continue;
+    if (!lacks(server, writer, last) || (latest != nullptr && rank(*latest) > rank(last))) continue;
     latest = &last;
     witness_ = writer;
   }

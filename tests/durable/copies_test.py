@@ -178,17 +178,27 @@ def test_the_bank_follows_its_database_to_another_system(start, database, change
 
 
 @full
-def test_blue_cannot_overwrite_green_after_the_switch(start, database):
+@pytest.mark.parametrize("shared", [False, True])
+def test_blue_cannot_overwrite_green_after_the_switch(start, database, shared):
+    def on_green(query):
+        return green.sql(query, database.url_of(green))
+
     def revision():
-        return green.sql("SELECT revision FROM shardbus.entities", database.url_of(green))
+        return on_green("SELECT revision FROM shardbus.entities")
 
     node, blue = start(1, persistence="state")[1], database.server
     node.add("c")
+    if shared:
+        sql(database, "INSERT INTO shardbus.types (cluster, name) VALUES ('other', 'cart')")
     green = database.logical_replica(listed=True)
     blue.stop()
     assert node.add("c", 2) == 3
     assert revision() == [["3"]]
     blue.start()
+    if shared:
+        sql(database, "INSERT INTO shardbus.writers VALUES (1, 1, shardbus.now_ms(), 'other', '')")
+        wait_until(lambda: on_green("SELECT 1 FROM shardbus.writers WHERE cluster = 'other'"),
+                   "a cluster that has not changed over still gets its commits")
     # Like a commit that blue had neither confirmed nor replicated when it stopped.
     sql(database, "BEGIN; UPDATE shardbus.entities SET revision = 2; "
                   "UPDATE shardbus.writers SET time_ms = time_ms + 1; COMMIT")

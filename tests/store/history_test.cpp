@@ -126,6 +126,7 @@ TEST_F(Votes, AnObjectionOutlastsTheNodeThatMadeIt) {
   History other(10);
   ASSERT_EQ(other.admit({1, 2, {{4, 3}}, 0, 1}), intact);
   ASSERT_TRUE(history.acknowledge(1, kWriter + 1, 2, 101));
+  history.require({0, 2, 4, 9}, 102);
   ASSERT_EQ(meet_copy(1, 4), commits_missing);
   other.require(history.timeline(101), 101);
   EXPECT_EQ(other.admit({9, 1, {{4, 3}, {kWriter, 5}, {kWriter + 1, 1}}, 0, 2}), commits_missing);
