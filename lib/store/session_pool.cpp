@@ -63,7 +63,8 @@ Result<std::shared_ptr<Session>> SessionPool::take(Lock& lock, bool urgent) {
     if (now < next_attempt_) {
       // The breaker is still closed, or the connections that we have still work.
       changed_.wait_until(lock, std::min(deadline, next_attempt_));
-    } else if (urgent && (dialling_ || (lent_ > 0 && connect_in_background()))) {
+    } else if (dialling_ || !idle_.empty() || (urgent && lent_ > 0 && connect_in_background())) {
+      // A renewal that has the only session returns it sooner than an attempt that hangs.
       changed_.wait_until(lock, deadline);
     } else {
       urgent_ -= urgent ? 1 : 0;  // it could not take a session meanwhile
