@@ -263,6 +263,7 @@ void TurnRecorder::write(Record& record, Changes& changes, bool from_hook) {
 }
 
 void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
+  if (turn.kind == Turn::Kind::invoke) record.retained = false;
   if (record.draft) update_draft(record, turn, changes);
   write(record, changes, turn.kind != Turn::Kind::invoke);
   // Otherwise a reindex would bring all entities into memory.
