@@ -58,6 +58,20 @@ Errc decode(const Envelope& in, Part& out) {
   return from.error();
 }
 
+void encode(std::string& out, const Drop& drop) {
+  Writer to(out);
+  to.envelope(Kind::drop, 1);
+  to.array(drop.activations.size());
+  for (const std::uint64_t activation : drop.activations) to.uint(activation);
+}
+
+Errc decode(const Envelope& in, Drop& out) {
+  Cursor from = body_of(in, 1);
+  read_list(from, Drop::kActivationsMax, out.activations,
+            [&](std::uint64_t& activation) { activation = from.uint(); });
+  return from.error();
+}
+
 std::string encode_recovery(const Recovery& recovery) {
   std::string out;
   Writer to(out);

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/model/changes.hpp"
 #include "wire/codec.hpp"
@@ -17,6 +18,15 @@ struct Part {
 
 void encode(std::string& out, const Part& part);
 Errc decode(const Envelope& in, Part& out);
+
+struct Drop {
+  static constexpr std::uint32_t kActivationsMax = 4096;
+
+  std::vector<std::uint64_t> activations;
+};
+
+void encode(std::string& out, const Drop& drop);
+Errc decode(const Envelope& in, Drop& out);
 
 std::string encode_recovery(const Recovery& recovery);
 // Refuses any message that could not be sent, since it would stay in the outbox.

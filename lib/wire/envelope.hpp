@@ -89,6 +89,7 @@ enum class Kind : std::uint8_t {
   part_ack = 81,
   abort = 82,
   clock = 83,
+  drop = 84,
 };
 
 constexpr bool is_stream(Kind kind) {
@@ -190,6 +191,7 @@ struct Hello {
   bool close = false;           // the feature, CLOSE.md
   bool enqueue = false;         // the feature, ENQUEUE.md
   std::uint32_t addresses = 0;  // client: how many nodes it can reach; 0: it does not say
+  bool drop = false;            // the feature, DURABLE.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -223,6 +225,7 @@ struct Welcome {
   bool slots = false;
   bool close = false;
   bool enqueue = false;
+  bool drop = false;
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

@@ -384,7 +384,7 @@ void encode(std::string& out, const EffectRequest& request) {
 Errc decode(const Envelope& in, EffectRequest& out) {
   Cursor from = body_of(in, 7);
   out.activation = from.uint();
-  out.effect.kind = read_enum_number(from, Effect::Kind::save);
+  out.effect.kind = read_enum_number(from, Effect::Kind::keep);
   read_timer(from, out.effect.timer);
   return from.error();
 }

@@ -27,7 +27,7 @@ constexpr std::pair<std::string_view, bool Handshake::*> kSessionFeatures[] = {
     {"workers", &Handshake::workers},     {"views", &Handshake::views},
     {"maps", &Handshake::maps},           {"clock", &Handshake::clock},
     {"slots", &Handshake::slots},         {"close", &Handshake::close},
-    {"enqueue", &Handshake::enqueue}};
+    {"enqueue", &Handshake::enqueue},     {"drop", &Handshake::drop}};
 
 template <class Handshake>
 void write_features(Writer& out, const Handshake& from) {
@@ -52,6 +52,7 @@ void read_features(Cursor& in, Handshake& out) {
   out.pressure = out.pressure && out.lifecycle;
   out.calls = out.calls && out.lifecycle;
   out.patches = out.patches && out.durable;
+  out.drop = out.drop && out.durable;
   out.views = out.views && out.durable;
   out.workers = out.workers && out.lifecycle;
   out.maps = out.maps && out.lifecycle;

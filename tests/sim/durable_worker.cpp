@@ -30,6 +30,7 @@ DurableWorker::DurableWorker(const PeerContext& context, Branch& branch,
       breaks_(breaks),
       session_(context, durable_hello(branch, types), *this),
       calls_(session_) {
+  session_.hello().drop = context.seed % 3 == 0;
   if (!branch.versions) return;
   wire::Hello& hello = session_.hello();
   hello.workers = true;
@@ -74,6 +75,8 @@ void DurableWorker::on_envelope(const wire::Envelope& envelope) {
       return;
     case wire::Kind::cancel:
       return on_cancel(session_.decoded<wire::Cancel>(envelope));
+    case wire::Kind::drop:
+      return on_drop(session_.decoded<wire::Drop>(envelope));
     case wire::Kind::abort:
       return on_abort(session_.decoded<wire::Abort>(envelope));
     case wire::Kind::reply:
@@ -105,6 +108,16 @@ void DurableWorker::on_cancel(const wire::Cancel& cancel) {
   if (activation.object == nullptr) return;
   // To the node, this is a tell that crossed its cancel on the wire. Chance rarely produces one.
   publish(breaks_.stale_output ? 0 : cancel.activation, activation.object->reported());
+}
+
+void DurableWorker::on_drop(const wire::Drop& drop) {
+  for (const std::uint64_t number : drop.activations) {
+    const auto found = activations_.find(number);
+    if (found == activations_.end() || found->second.kept || !found->second.turns.empty())
+      return branch_.ledger.fail("activation " + std::to_string(number) + " must not be dropped");
+    branch_.ledger.count("worker_drops");
+    activations_.erase(found);
+  }
 }
 
 void DurableWorker::on_abort(const wire::Abort& abort) {
@@ -223,8 +236,11 @@ void DurableWorker::succeed(Activation& activation, Turn& turn) {
   if (object.wants_to_passivate() && !std::exchange(activation.interrupted, true))
     session_.send(wire::EffectRequest{number, {Effect::Kind::passivate}});
   const std::optional<std::string> changes = object.take_changes();
+  const bool leaves_work = changes && branch_.random.chance(0.15);
+  if (leaves_work && session_.has_drop() && !std::exchange(activation.kept, true))
+    session_.send(wire::EffectRequest{number, {Effect::Kind::keep}});
   report(activation, turn, TurnOutcome::done, changes);
-  if (!changes || !branch_.random.chance(0.15)) return;
+  if (!leaves_work) return;
   session_.after(handler_length(), [this, number, state = object.account().state()] {
     const auto found = activations_.find(number);
     if (found != activations_.end() && !found->second.ended) publish(number, state);

@@ -43,6 +43,7 @@ class DurableWorker final : public WorkerSession::Host {
     std::list<Turn> turns;  // those that have started come first
     bool interrupted = false;
     bool ended = false;  // discarded or deactivated
+    bool kept = false;
   };
 
   template <class Order>
@@ -50,6 +51,7 @@ class DurableWorker final : public WorkerSession::Host {
   void install(std::uint32_t version);
   void on_invoke(const wire::Envelope& envelope);
   void on_cancel(const wire::Cancel& cancel);
+  void on_drop(const wire::Drop& drop);
   void on_abort(const wire::Abort& abort);
   void start(Activation& activation, Turn& turn);
   void invoke(Activation& activation, Turn& turn);

@@ -64,6 +64,7 @@ class WorkerSession final : private FrontWires::Peer {
   [[nodiscard]] NodeKey key() const { return NodeKey{socket_}; }
   [[nodiscard]] NodeKey node() const { return welcome_.node.key; }
   [[nodiscard]] bool has_calls() const { return welcome_.calls; }
+  [[nodiscard]] bool has_drop() const { return welcome_.drop; }
   [[nodiscard]] bool leased() const { return context_.events.now() < lease_end_; }
   [[nodiscard]] bool established() const { return ready_ && context_.front.established(socket_); }
   // Since when it has been serving its node; kNever if it is not, or is leaving.

@@ -69,6 +69,8 @@ Errc recode_worker_or_control(const Envelope& in, std::string& out) {
       return through<wire::EffectRequest>(in, out);
     case Kind::part:
       return through<wire::Part>(in, out);
+    case Kind::drop:
+      return through<wire::Drop>(in, out);
     case Kind::withdraw:
       return through<wire::Withdraw>(in, out);
     case Kind::abort:

@@ -289,6 +289,7 @@ void add_calls(Samples& samples) {
       encoded(wire::Reply{ask, static_cast<std::uint16_t>(Errc::rejected), "seat_taken", "\x0c"}));
   samples.add("withdraw", encoded(wire::Withdraw{ask, "show", "rock"}));
   samples.add("abort", encoded(wire::Abort{9}));
+  samples.add("drop", encoded(wire::Drop{{7, 300}}));
   samples.add("clock", encoded(wire::TestClock{1'800'000'000'000, 7}));
 }
 

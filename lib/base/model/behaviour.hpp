@@ -52,7 +52,7 @@ struct TimerSpec {
 };
 
 struct Effect {
-  enum class Kind : std::uint8_t { passivate, set_timer, cancel_timer, save };  // wire format
+  enum class Kind : std::uint8_t { passivate, set_timer, cancel_timer, save, keep };  // wire format
   Kind kind = Kind::passivate;
   TimerSpec timer{};
 };

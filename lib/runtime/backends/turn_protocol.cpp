@@ -10,6 +10,12 @@ namespace {
 // Larger states go in parts, so that those of a whole shard do not leave in one burst.
 constexpr std::size_t kInlineStateBytes = 4096;
 
+// Whether the worker would report the deactivation as done, with no changes.
+bool may_drop(Worker& worker, const WorkerActivation& activation, const Turn& turn) {
+  return worker.takes_drops && turn.durable && turn.reason == StopReason::moved &&
+         !activation.kept && !worker.behaviours[turn.shard->kind.info->name].deactivation_hook;
+}
+
 }  // namespace
 
 void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
@@ -26,6 +32,11 @@ void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
     current = &activations_.open(worker, *turn->shard, *turn->cell,
                                  workers_.assigned(*turn->shard)->session);
   const std::uint64_t activation = current->number;
+  if (turn->kind == Turn::Kind::deactivate && may_drop(worker, *current, *turn)) {
+    worker.drops.add(sessions_, worker.session, activation);
+    Sent unsent{turn, worker.session, activation};
+    return complete(worker, unsent, {turn->number});
+  }
   sent_[turn->number] = {turn, worker.session, activation};
   const wire::TurnHead head{turn->number, activation, turn->shard->kind.info->name,
                             turn->cell->id()};
@@ -361,11 +372,12 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
 }
 
 void TurnProtocol::on_effect(std::uint64_t session, wire::EffectRequest request) {
-  const WorkerActivation* const found = activations_.find(request.activation);
+  WorkerActivation* const found = activations_.find(request.activation);
   if (found == nullptr || found->worker->session != session ||
       activations_.of(*found->cell) != found) {
     return context_.count(Count::stale_messages);
   }
+  if (request.effect.kind == Effect::Kind::keep) return (void)(found->kept = true);
   Cell& cell = *found->cell;
   if (cell.phase() == core::Phase::inactive)
     return context_.count(Count::stale_messages);  // dormant

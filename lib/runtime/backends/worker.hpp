@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "runtime/backends/worker_drops.hpp"
 #include "runtime/backends/worker_pings.hpp"
 #include "runtime/entity/entity_table.hpp"
 
@@ -71,6 +72,7 @@ struct Worker {
   Time retired{};  // while it is leaving
   bool lifecycle = false;
   bool transfer = false;
+  bool takes_drops = false;
   bool takes_losses = false;  // in GOODBYE
   bool leaving = false;       // until it has our GOODBYE
   bool stops = false;         // it has asked to leave, and waits for that GOODBYE
@@ -83,6 +85,7 @@ struct Worker {
   std::vector<std::unique_ptr<Host>> pools;     // at least one
   CallMeter meter;
   WorkerPings pings;
+  WorkerDrops drops;
   std::map<std::string, Behaviour> behaviours;
   std::set<std::uint32_t> types;                 // by TypeInfo::index
   std::map<std::uint32_t, Profile> profiles;     // likewise, of every type that it has hosted

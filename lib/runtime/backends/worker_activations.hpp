@@ -34,6 +34,7 @@ struct WorkerActivation {
   std::uint64_t fallback = 0;
   Time stuck_until{};  // not even a call that needs another worker moves it
   std::vector<std::weak_ptr<Call>> deferred{};
+  bool kept = false;  // its worker has asked for a deactivation; see WorkerDrops
 };
 
 // An entity has one current activation, and perhaps a fallback. Numbers are never reused, addresses

@@ -33,6 +33,7 @@ Worker& WorkerDirectory::add(const FrontSession& session, wire::Hello& hello) {
   worker.label = session.label;
   worker.lifecycle = session.lifecycle;
   worker.transfer = session.transfer;
+  worker.takes_drops = session.drop;
   worker.takes_losses = worker.has_deadline = session.workers;
   worker.process = std::move(hello.process);
   if (!session.slots || worker.process.slots.empty()) {
@@ -151,6 +152,7 @@ bool WorkerDirectory::keeps_for_tells(const TypeInfo& type) {
 }
 
 void WorkerDirectory::tick() {
+  for (auto& [session, worker] : workers_) worker.drops.flush(sessions_, session);
   std::erase_if(awaiting_, [this](std::uint32_t index) {
     TypeInfo& type = catalog_.at(index);
     if (!hosts_[index].empty()) return true;
@@ -237,6 +239,7 @@ void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   if (!worker.shards.empty() || worker.activations > 0 || !std::exchange(worker.leaving, false))
     return;
   if (!worker.types.empty()) withdraw_types(worker, true);
+  worker.drops.flush(sessions_, worker.session);
   FrontSession* const session = sessions_.find(worker.session);
   if (!std::exchange(worker.stops, false) && session != nullptr && session->close)
     return sessions_.drain(*session);

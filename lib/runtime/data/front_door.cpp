@@ -366,6 +366,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   if (hello.role == wire::Role::worker) {
     session->workers = hello.workers;
     session->slots = hello.slots;
+    session->drop = hello.drop;
     session->clock = hello.clock && context_.config.test != nullptr;
     session->max_pause = milliseconds(hello.process.max_pause_ms);
     session->takes_reports = hello.pressure;
@@ -421,6 +422,7 @@ void FrontDoor::welcome(FrontSession& session) {
   answer.clock = session.clock;
   answer.workers = session.workers;
   answer.slots = session.slots;
+  answer.drop = session.drop;
   answer.durable = session.durable;
   answer.transfer = session.transfer;
   answer.pressure = session.takes_reports;

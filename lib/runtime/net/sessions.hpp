@@ -66,6 +66,7 @@ struct FrontSession {
   bool clock = false;
   bool workers = false;
   bool slots = false;
+  bool drop = false;
   bool close = false;
   // The node could no longer pass a tell on. Answering a later PING or ask would confirm it.
   bool told_too_late = false;

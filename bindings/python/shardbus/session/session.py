@@ -37,7 +37,7 @@ LEASE_PINGS = 4  # so often within a worker's lease the node is asked to renew i
 HANDED_ON = frozenset({Kind.TELL, Kind.ASK, Kind.RESTORE, Kind.RELEASE,
                        Kind.INVOKE, Kind.ACTIVATE, Kind.DEACTIVATE, Kind.CANCEL, Kind.PART,
                        Kind.TABLE, Kind.MOVED, Kind.FENCE_OK, Kind.PATH_LOST, Kind.ABORT,
-                       Kind.PART_ACK, Kind.CLOCK})
+                       Kind.PART_ACK, Kind.CLOCK, Kind.DROP})
 
 
 class Handler:

@@ -48,7 +48,7 @@ def hello(own: Settings) -> bytes:
         fields["features"].append(wire.MAPS)
     if own.role == "worker":
         fields["features"] += (wire.TRANSFER, wire.PRESSURE, wire.PATCHES, wire.WORKERS,
-                               wire.CLOCK, wire.SLOTS)
+                               wire.CLOCK, wire.SLOTS, wire.DROP)
         if dict(own.needs).get(wire.VIEWS):
             fields["features"].append(wire.VIEWS)
         fields["types"] = [list(hosted) for hosted in own.types]

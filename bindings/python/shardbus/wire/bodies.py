@@ -11,6 +11,7 @@ from .kinds import (
     CAUSE_BYTES,
     CLOSE,
     DETAILS_BYTES,
+    DROP,
     DURABLE,
     ENQUEUE,
     FRAME_BYTES,
@@ -104,6 +105,7 @@ class Welcome(NamedTuple):
     slots: bool = False
     enqueue: bool = False
     close: bool = False
+    drop: bool = False
 
 
 class Refusal(NamedTuple):
@@ -241,7 +243,7 @@ def parse_welcome(envelope: Envelope) -> Welcome:
         as_int(fields.get("worker_lease_ms", 0)),
         *(name in as_list(fields.get("features", []), 0)
           for name in (LIFECYCLE, DURABLE, TRANSFER, CALLS, PATCHES, WORKERS, VIEWS, MAPS, SLOTS,
-                       ENQUEUE, CLOSE)))
+                       ENQUEUE, CLOSE, DROP)))
 
 
 def _refuse_zero() -> int:
@@ -307,6 +309,13 @@ def parse_cancel(envelope: Envelope) -> Cancel:
     return Cancel(as_int(activation, MAX_UINT64), as_bool(discard))
 
 
+def parse_drop(envelope: Envelope) -> list[int]:
+    activations = as_list(as_list(envelope.body, 1)[0], 0)
+    if set(map(type, activations)) <= {int}:  # a stop may bring hundreds of thousands
+        return activations
+    return [as_int(number, MAX_UINT64) for number in activations]
+
+
 def parse_part(envelope: Envelope) -> Part:
     turn, data = as_list(envelope.body, 2)[:2]
     return Part(as_int(turn, MAX_UINT64), as_bytes(data, PAYLOAD_BYTES))
@@ -347,7 +356,7 @@ PARSERS = {
     Kind.RELEASE: parse_release, Kind.INVOKE: parse_turn, Kind.ACTIVATE: parse_turn,
     Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
     Kind.PART_ACK: parse_part_ack, Kind.PRESSURE: parse_pressure, Kind.ABORT: parse_abort,
-    Kind.GOODBYE: parse_goodbye, Kind.CLOCK: parse_clock,
+    Kind.GOODBYE: parse_goodbye, Kind.CLOCK: parse_clock, Kind.DROP: parse_drop,
 }
 
 

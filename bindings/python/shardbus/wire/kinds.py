@@ -19,6 +19,7 @@ VIEWS = "views"
 MAPS = "maps"
 SLOTS = "slots"
 CLOSE = "close"
+DROP = "drop"
 ENQUEUE = "enqueue"
 WATCH_TYPE = "$watch"
 ENQUEUE_TYPE = "$enqueue"
@@ -117,6 +118,7 @@ class Kind(enum.IntEnum):
     PART_ACK = 81
     ABORT = 82
     CLOCK = 83
+    DROP = 84
 
 
 TABLE_BYTE = bytes([Kind.TABLE])

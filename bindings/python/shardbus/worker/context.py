@@ -313,6 +313,9 @@ class Context:
             self._send_effect(wire.envelope(wire.Kind.EFFECT, self._activation, what, name.encode(),
                                             delay_ms, period_ms, method, payload))
 
+    def _end_without_turn(self) -> None:
+        self._ended = True
+
     def _send_effect(self, envelope: bytes) -> None:
         self._worker._protocol.post_effect(envelope, self.epoch)
 

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 _ROLLED_BACK = "the entity was rolled back before it replied"
 _STOPPED = (UnknownOutcome.code, b"the entity stopped before its state could be saved")
 _SAVE = 3  # the effect that asks for this method
+_KEEP = 4  # the effect that asks for a deactivation instead of a drop
 _MAX_LATE_TELLS = 65_536
 SAVE_METHOD = "$save"
 VIEW_METHOD = "$view"
@@ -59,6 +60,8 @@ class DurableContext(Context):
         # It has produced more than return values and states. Until then, its turns need no locks.
         self._has_output = False
         self._served = False  # a handler has been called
+        self._acted_outside = False  # of a turn, so that output may be waiting for a save
+        self._kept = False  # the node knows that it needs a deactivation
 
     def entity(self, type_name: str | type, entity_id: EntityId) -> Any:
         return Caller.entity(cast(Caller, _EntityCaller(self)), type_name, entity_id)
@@ -118,6 +121,7 @@ class DurableContext(Context):
         scope, self._has_output = SCOPE.get(), True
         if scope in self._open:
             return scope
+        self._acted_outside = True  # before the look at `_open`; a turn that closes does the reverse
         if self._is_abandoned():
             return None
         turns = [*self._open]  # a copy, because a turn starts without the lock
@@ -312,6 +316,21 @@ class DurableContext(Context):
         self._flush_reports()
         super()._send_effect(
             wire.envelope(wire.Kind.EFFECT, self._activation, _SAVE, b"", 0, 0, "", b""))
+
+    def _ask_to_be_kept(self) -> None:
+        """A deactivation saves what waits for a save, and a drop does not."""
+        self._kept, session = True, self._worker._session
+        if session.welcome is not None and session.welcome.drop:
+            session.send(
+                wire.envelope(wire.Kind.EFFECT, self._activation, _KEEP, b"", 0, 0, "", b""))
+
+    def _end_without_turn(self) -> None:
+        self._ended = self._stopped = True
+        if self._has_output:  # whoever adds a late answer sets that before it reads `_stopped`
+            with self._lock:
+                self._fail_late_answers()
+        self._journal.release()
+        self._holders = self._baseline.known = None
 
     def _request_replacement(self) -> None:
         """The node rolls back only writes. The message that is then skipped starts a new object."""

@@ -394,6 +394,13 @@ class DurableTurn(Turn):
             self._spoil_object()
 
     def close(self, outcome: int, session: Session) -> bytes | None:
+        context, data = self.context, self._close(outcome, session)
+        if ((context._exposed or context._acted_outside or context._kept_ports is not None)
+                and not (context._kept or context._ended)):
+            context._ask_to_be_kept()
+        return data
+
+    def _close(self, outcome: int, session: Session) -> bytes | None:
         context, changes = self.context, self.changes
         if (outcome or self.failure or self.work or self.answers or self.reason or context._drafted
                 or context._has_output or context._rolled_back or context._discarded):

@@ -153,10 +153,16 @@ class TurnDelivery(Delivery):
             self._discard(slot)
         if slot.running:
             if self._protocol.test_time is None:  # a test does that on purpose
-                LOG.warning("the node discarded %s and its state while it was busy; finish "
-                            "handlers within the node's handoff_timeout", slot.activation)
+                LOG.warning("the node discarded %s and its state while it was busy, because "
+                            "it lost its lease or commit, or a handler outlasted handoff_timeout; "
+                            "see the node's log", slot.activation)
             self.busy.pop(slot, None)  # it may never end, and nothing that it does counts
             self._protocol.idle()
+
+    def drop(self, activations: list[int]) -> None:
+        for number in activations:
+            if (slot := self._slots.pop(number, None)) is not None:
+                slot.activation.context._end_without_turn()
 
     @property
     def activations(self) -> int:

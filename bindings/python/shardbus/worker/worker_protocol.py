@@ -158,6 +158,8 @@ class WorkerProtocol(Handler):
             self.turns.parts.add(value)
         elif envelope.kind is wire.Kind.ABORT:
             self.turns.abort(*value)
+        elif envelope.kind is wire.Kind.DROP:
+            self.turns.drop(value)
         elif envelope.kind is wire.Kind.CLOCK:
             self._set_clock(*value)
         elif envelope.kind is wire.Kind.PART_ACK:
