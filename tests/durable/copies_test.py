@@ -190,12 +190,15 @@ def test_blue_cannot_overwrite_green_after_the_switch(start, database, shared):
     node.add("c")
     if shared:
         sql(database, "INSERT INTO shardbus.types (cluster, name) VALUES ('other', 'cart')")
+        sql(database, "INSERT INTO shardbus.writers SELECT 2, 1, time_ms, cluster, '' "
+                      "FROM shardbus.writers LIMIT 1")
     green = database.logical_replica(listed=True)
     blue.stop()
     assert node.add("c", 2) == 3
     assert revision() == [["3"]]
     blue.start()
     if shared:
+        sql(database, "DELETE FROM shardbus.writers WHERE writer = 2")
         sql(database, "INSERT INTO shardbus.writers VALUES (1, 1, shardbus.now_ms(), 'other', '')")
         wait_until(lambda: on_green("SELECT 1 FROM shardbus.writers WHERE cluster = 'other'"),
                    "a cluster that has not changed over still gets its commits")

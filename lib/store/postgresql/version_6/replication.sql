@@ -14,6 +14,9 @@ BEGIN
     RETURN NULL;
   END IF;
   IF TG_TABLE_NAME = 'writers' THEN
+    IF TG_OP = 'DELETE' THEN
+      RETURN NULL;  -- every cluster prunes those of all
+    END IF;
     v_cluster := v_row.cluster;
   ELSE
     v_cluster := (SELECT cluster FROM shardbus.types WHERE type = v_row.type);
