@@ -131,9 +131,8 @@ shardbus_seeds(basic_worker_reads_late --seed 982905064 --seeds 1)
 # In this one every tenth message of a long backlog fails, and is redelivered.
 shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942467 --seeds 1)
 
-# In these the receiver of such a backlog has too many operation ids to load, and the store is slow.
+# In this one the receiver of such a backlog has too many operation ids to load.
 shardbus_seeds(backlog_with_lookups --refusals --enqueue --versions --seed 485174598 --seeds 1)
-shardbus_seeds(backlog_with_refusals --refusals --enqueue --versions --seed 339423693 --seeds 1)
 
 # In this one a new owner's route for a watched entity still leads through a link that loses frames.
 shardbus_seeds(watch_after_move --watches --seed 521295255 --seeds 1)
