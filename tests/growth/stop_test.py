@@ -15,6 +15,12 @@ from shardbus.worker.activation import Activation
 class Plain:
     state: int
 
+    def __init__(self, ctx):
+        self.ctx = ctx
+
+    def ask_without_waiting(self):
+        self.ctx.entity("plain", "other").ask_future("add")
+
     def add(self):
         self.state += 1
         return self.state
@@ -33,6 +39,27 @@ class Hooked(Plain):
         self.state += 10
 
 
+@shardbus.host("late", persistence="state")
+class Late:
+    def __init__(self, ctx):
+        self.ctx, self.due = ctx, False
+
+    def tell_after_the_handler(self):
+        self.due = True
+
+    def save(self):
+        if self.due:
+            self.due = False
+            self.ctx.entity("plain", "other").tell("add")
+        return 0
+
+    def load(self, state):
+        pass
+
+
+TYPES = [Plain, Hooked, Late]
+
+
 @pytest.mark.parametrize("stops", ["worker", "node"])
 def test_only_entities_with_a_hook_or_background_work_are_deactivated(fleet, monkeypatch, stops):
     def note(activation, turn):
@@ -45,18 +72,20 @@ def test_only_entities_with_a_hook_or_background_work_are_deactivated(fleet, mon
     with fleet(*PATIENT) as cluster:
         first, second = cluster.start("a", "b")
         plain = second.client.entity
-        with shardbus.Worker(first.address, [Plain, Hooked]) as leaving:
+        with shardbus.Worker(first.address, TYPES) as leaving:
             assert {plain("plain", name).ask("add", None, 60) for name in idle} == {1}
             assert plain("hooked", "hook").ask("add", None, 60) == 1
             plain("plain", "task").ask("work", None, 60)
             plain("plain", "port").ask_future("park", None, 3600)
             assert plain("plain", "port").ask("add", None, 60) == 1
+            plain("plain", "asks").ask("ask_without_waiting", None, 60)
+            plain("late", "tells").ask("tell_after_the_handler", None, 60)
             if stops == "worker":
                 assert leaving.stop(60).clean
-            with shardbus.Worker(second.address, [Plain, Hooked]):
+            with shardbus.Worker(second.address, TYPES):
                 if stops == "node":
                     assert first.stop() == 0
-                assert deactivated == {"hook": 1, "task": 1, "port": 1}
+                assert deactivated == dict.fromkeys(["hook", "task", "port", "asks", "tells"], 1)
                 assert {plain("plain", name).ask("add", None, 60) for name in idle} == {2}
                 assert plain("hooked", "hook").ask("add", None, 60) == 12
 

@@ -9,6 +9,7 @@
 #include "sim/breaks.hpp"
 #include "sim/worker_account.hpp"
 #include "sim/worker_calls.hpp"
+#include "wire/durable_codec.hpp"
 
 namespace shardbus::sim {
 

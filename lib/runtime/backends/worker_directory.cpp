@@ -356,6 +356,7 @@ void WorkerDirectory::unassign(EntityShard& shard) {
   if (taken.empty()) return;
   shard.untracked = false;
   taken.mapped()->shards.erase(shard.key());
+  taken.mapped()->drops.flush(sessions_, taken.mapped()->session);
   say_goodbye_if_done(*taken.mapped());
   entities_.table.unpause(shard);
 }

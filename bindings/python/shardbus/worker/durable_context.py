@@ -60,7 +60,7 @@ class DurableContext(Context):
         # It has produced more than return values and states. Until then, its turns need no locks.
         self._has_output = False
         self._served = False  # a handler has been called
-        self._acted_outside = False  # of a turn, so that output may be waiting for a save
+        self._has_loose_output = False  # that no report covers; it may wait for a save or credit
         self._kept = False  # the node knows that it needs a deactivation
 
     def entity(self, type_name: str | type, entity_id: EntityId) -> Any:
@@ -121,7 +121,7 @@ class DurableContext(Context):
         scope, self._has_output = SCOPE.get(), True
         if scope in self._open:
             return scope
-        self._acted_outside = True  # before the look at `_open`; a turn that closes does the reverse
+        self._has_loose_output = True
         if self._is_abandoned():
             return None
         turns = [*self._open]  # a copy, because a turn starts without the lock
@@ -172,6 +172,7 @@ class DurableContext(Context):
 
     def _hold_late_tell(self, call: Call) -> bool:
         """A tell from outside a turn waits for a save, if it may reveal an unsaved change."""
+        self._has_loose_output = True  # before it reads `_open`; a closing turn does the reverse
         with self._emitting:
             if self._rolled_back or self._stopped:
                 return False
@@ -306,6 +307,7 @@ class DurableContext(Context):
 
     def _answer_after_save(self, port: Port, answer: Answer) -> None:
         """A reply from outside a handler may reveal changes that are not committed yet."""
+        self._has_loose_output = True
         self._late.append((port, answer))
         if self._stopped:
             self._fail_late_answers()
@@ -392,6 +394,7 @@ class _EntityCaller(Scope):
         return self.context._hold_tell(call, caller)
 
     def stamp(self, call: Call, caller: object, waits: bool) -> Call:
+        self.context._has_loose_output = True
         return self.context._fence(call, caller)
 
     @contextlib.contextmanager

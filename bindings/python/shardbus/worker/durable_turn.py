@@ -166,6 +166,8 @@ class DurableTurn(Turn):
         return self.context._hold_tell(call, caller)
 
     def stamp(self, call: Call, caller: object, waits: bool) -> Call:
+        if not waits:
+            self.context._has_loose_output = True
         return super().stamp(self.context._fence(call, caller), caller, waits)
 
     def hold_answer(self, port: Port, answer: Answer) -> None:
@@ -395,7 +397,7 @@ class DurableTurn(Turn):
 
     def close(self, outcome: int, session: Session) -> bytes | None:
         context, data = self.context, self._close(outcome, session)
-        if ((context._exposed or context._acted_outside or context._kept_ports is not None)
+        if ((context._exposed or context._has_loose_output or context._kept_ports is not None)
                 and not (context._kept or context._ended)):
             context._ask_to_be_kept()
         return data
