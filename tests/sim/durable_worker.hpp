@@ -9,7 +9,6 @@
 #include "sim/breaks.hpp"
 #include "sim/worker_account.hpp"
 #include "sim/worker_calls.hpp"
-#include "wire/durable_codec.hpp"
 
 namespace shardbus::sim {
 

@@ -8,6 +8,7 @@
 #include "sim/peer_context.hpp"
 #include "sim/worker_slots.hpp"
 #include "wire/calls_codec.hpp"
+#include "wire/durable_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::sim {
