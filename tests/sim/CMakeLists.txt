@@ -143,6 +143,9 @@ shardbus_seeds(canary_changes_nodes --refusals --enqueue --versions --seed 55671
 # In this one a worker still runs the handler of a discarded activation, under max_concurrency.
 shardbus_seeds(discarded_handler_counts --refusals --seed 5550040 --seeds 1)
 
+# In this one the last commit of a dropped activation is refused.
+shardbus_seeds(drop_before_cancel --workers --watches --refusals --seed 648511184520 --seeds 1)
+
 # In this one a backlog of stored tells drains through very small buffers.
 shardbus_seeds(narrow_outbox_window --enqueue --seed 470404000 --seeds 1)
 

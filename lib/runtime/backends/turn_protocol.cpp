@@ -125,6 +125,7 @@ void TurnProtocol::await_last_commit(Worker& worker, std::uint64_t activation, S
     if (host == nullptr) return;
     --host->committing;
     if (done) return;
+    host->drops.flush(sessions_, session);
     std::string envelope;  // the worker's next node would not know of the failure
     wire::encode(envelope, wire::Cancel{activation, true});
     sessions_.send_state(session, envelope);
