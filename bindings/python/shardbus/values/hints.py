@@ -12,6 +12,7 @@ from collections import abc
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from . import syntax
 from .map import Map
 
 Names = Mapping[str, Any]  # what string annotations may refer to
@@ -93,7 +94,7 @@ def resolve(hint: Any, names: Names) -> Any:
             hint = hint.__forward_arg__
         elif isinstance(hint, str):
             try:
-                source = ast.unparse(_UnionSyntax().visit(ast.parse(hint.strip(), mode="eval")))
+                source = ast.unparse(_UnionSyntax().visit(syntax.parse(hint.strip(), "eval")))
                 hint = eval(source, {"_shardbus_union": typing.Union}, names)
             except Exception:
                 return Any
