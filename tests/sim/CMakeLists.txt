@@ -161,6 +161,9 @@ shardbus_seeds(expelled_with_strict_shard --enqueue --seed 325712603055 --seeds 
 # In this one a node is removed as failed while it sends shards to another such node.
 shardbus_seeds(expelled_while_sending --enqueue --seed 424726380 --seeds 1)
 
+# In this one a call that passes max_concurrency to avoid a deadlock has a tell behind it.
+shardbus_seeds(run_beyond_the_limit --versions --overload --seed 846810988267 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -11,6 +11,16 @@ bool is_below_limit(const EntityKind& kind) {
   return limit == 0 || kind.nested.running() + kind.nested.abandoned() < limit;
 }
 
+// A follower inherits its predecessor's place under max_concurrency. That place may have been lent
+// to a nested call, or be one beyond the limit.
+bool may_inherit_place(const Work& work) {
+  const EntityKind& kind = work.shard->kind;
+  const std::uint32_t limit = kind.options().max_concurrency;
+  const MethodLoad* const last = work.turns.back()->claim.method;
+  return limit == 0 || (kind.nested.running() + kind.nested.abandoned() <= limit &&
+                        (last == nullptr || !last->suspends));
+}
+
 bool has_nested_call(Work& work) {
   bool& may = work.hints.may_have_nested;
   may = may && work.mailbox.find([](const Letter& one) { return one.traits.nested; }) != nullptr;
@@ -85,6 +95,7 @@ bool Dispatcher::admit_follower(Work& work, Letter& letter, Host& host) {
   // Reads that wait gain more by overlapping.
   if (letter.traits.access != MethodAccess::exclusive && method.suspends) return false;
   if (work.turns.back()->claim.recalled || work.turns.size() >= work.hints.run_limit) return false;
+  if (!may_inherit_place(work)) return false;
   const Duration horizon = host.slots.horizon();
   const Duration takes = method.elapsed.cost(context_.now, horizon);
   const Turn& first = *work.turns.front();

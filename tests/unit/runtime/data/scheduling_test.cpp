@@ -162,6 +162,19 @@ TEST_F(SchedulingTest, ARunMixesReadsAndWritesAndCountsOnceAgainstALimit) {
   EXPECT_EQ(in_worker(), Names{"other"});
 }
 
+TEST_F(SchedulingTest, NoRunFollowsACallThatPassedTheLimitToAvoidADeadlock) {
+  attach(4, {.max_concurrency = 1});
+  warm_up();
+  tell("outer", "outer");
+  const std::string chain = wire::with_chain({}, {{"job", "outer", sent_.at(0).turn}});
+  wire::Message nested = wire::message_of({"job", "hot", "work", "nested", chain}, wire::Kind::ask,
+                                          wire::kFlagGreeted);
+  nested.correlation.opaque = "\x01";
+  send(nested);
+  tell("hot", "behind");
+  EXPECT_EQ(in_worker(), (Names{"outer", "nested"}));
+}
+
 TEST_F(SchedulingTest, CallsBehindAnUnexpectedlySlowOneComeBackInOrder) {
   attach(1);
   warm_up();
