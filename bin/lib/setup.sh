@@ -95,6 +95,7 @@ full    fish                program:fish
 full    spin                program:spin
 full    abigail-tools       program:abidiff
 full    valgrind            program:valgrind
+full    iproute2            program:ss
 full    pgbouncer           program:pgbouncer
 full    libcpp-httplib-dev  header:httplib.h
 full    doxygen             program:doxygen

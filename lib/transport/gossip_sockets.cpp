@@ -90,6 +90,19 @@ void GossipSockets::heard(NodeKey node, Time now) {
   found->second.picker.on_connected();
 }
 
+void GossipSockets::excuse_silence(Time now) {
+  for (auto& [node, peer] : connected_) peer.alive = now;
+}
+
+void GossipSockets::set_topics(std::string_view first_bytes) {
+  std::vector<std::string> topics;
+  for (const char byte : first_bytes) topics.emplace_back(1, byte);
+  if (topics.empty()) topics.emplace_back();
+  for (const std::string& topic : topics) sub_.socket().set(zmq::sockopt::subscribe, topic);
+  for (const std::string& topic : topics_) sub_.socket().set(zmq::sockopt::unsubscribe, topic);
+  topics_ = std::move(topics);
+}
+
 void GossipSockets::revive(Time now, Duration silence) {
   for (auto& entry : connected_) {
     const NodeKey node = entry.first;

@@ -24,6 +24,11 @@ class GossipSockets {
   void disconnect(NodeKey node);
   // A digest of the node arrived.
   void heard(NodeKey node, Time now);
+  // Silence counts from now on, because none was expected to speak.
+  void excuse_silence(Time now);
+  // Receives only the frames that start with one of these bytes, or all if there is none. A frame
+  // that both the old and the new choice include is not lost by the change.
+  void set_topics(std::string_view first_bytes);
   // Connects anew to nodes that were silent for long: after a failed handshake nothing else does.
   void revive(Time now, Duration silence);
   // Resolves the names of new nodes and of those that were silent for `silence`, and moves their
@@ -59,6 +64,7 @@ class GossipSockets {
   ZmqContext* context_;
   Publisher pub_;
   MonitoredSocket sub_;
+  std::vector<std::string> topics_{""};
   std::map<std::string, KeySearch> dialled_;  // by address
   struct Connected {
     AddressPicker picker;

@@ -39,8 +39,8 @@ void Publisher::service() {
     const std::string_view key = guard_->keyed() ? sender_key(frame) : std::string_view();
     if (subscriber.accepted != accepted) guard_->on_first_message(accepted, key);
     subscriber = {accepted, std::string(key)};
-    // Nodes subscribe to everything. Each other topic would take memory in libzmq.
-    if (!guard_->admits(Port::gossip, key) || frame.size() > 1) accepted.cut();
+    // The topics of nodes have one byte at most. Longer ones would take memory in libzmq.
+    if (!guard_->admits(Port::gossip, key) || frame.size() > 2) accepted.cut();
   }
 }
 

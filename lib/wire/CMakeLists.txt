@@ -5,4 +5,5 @@ shardbus_module(wire STANDARD 23
   control_codec.cpp cursor.cpp handoff_codec.cpp routing_codec.cpp session_codec.cpp
   diagnosis.cpp durable_codec.cpp headers.cpp lifecycle_codec.cpp text.cpp transfer_codec.cpp
   busy_codec.cpp partition_codec.cpp pressure_codec.cpp trace_context.cpp value_hash.cpp
-  calls_codec.cpp enqueue_codec.cpp error_codec.cpp patch.cpp worker_codec.cpp)
+  calls_codec.cpp enqueue_codec.cpp error_codec.cpp patch.cpp worker_codec.cpp
+  heartbeat_codec.cpp)

@@ -74,6 +74,7 @@ enum class Kind : std::uint8_t {
   table_delta = 63,
   partition = 64,
   partitioned = 65,
+  heartbeat = 66,
   // workers
   restore = 70,
   release = 71,

@@ -24,7 +24,7 @@ constexpr bool is_known(std::uint64_t kind) {
   };
   return within(Kind::tell, Kind::error) || within(Kind::restore, Kind::drop) ||
          within(Kind::hello, Kind::done) || within(Kind::moved, Kind::path_lost) ||
-         within(Kind::stream_start, Kind::state_ack) || within(Kind::begin, Kind::partitioned);
+         within(Kind::stream_start, Kind::state_ack) || within(Kind::begin, Kind::heartbeat);
 }
 
 std::string_view read_headers(Cursor& in) {

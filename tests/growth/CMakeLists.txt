@@ -3,4 +3,6 @@
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(growth idle SCRIPT idle_test.py COST 30)
 shardbus_python_test(growth types SCRIPT types_test.py FULL ALONE ARGS -s)
+shardbus_python_test(growth gossip SCRIPT gossip_test.py FULL ALONE ARGS -s
+                     NEEDS shardbusd shardbusctl shardbus-sim)
 shardbus_python_test(growth stop SCRIPT stop_test.py COST 10)

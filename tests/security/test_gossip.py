@@ -181,6 +181,17 @@ def wait_for_gossip(connection):
         connection.recv(1)
 
 
+def test_a_topic_of_one_byte_selects_the_digests(rig):
+    node = rig.node("a", *QUICK)
+    with subscriber(node.fields["gossip"]) as connection:
+        connection.sendall(subscribe(b"\xdc"))
+        got = b""
+        while got.count(b"\xdc\x00") < 10:
+            part = connection.recv(4096)
+            assert part, "the subscriber was cut"
+            got += part
+
+
 @pytest.mark.parametrize("size", [
     256, *(pytest.param(one, marks=pytest.mark.full) for one in (245, 246, 255, 1_000_000))])
 def test_a_long_topic_does_no_harm(rig, size):

@@ -6,11 +6,13 @@
 #include <vector>
 
 #include "base/hash.hpp"
+#include "base/model/features.hpp"
 #include "base/model/table.hpp"
 #include "base/overloaded.hpp"
 #include "runtime/control/control_plane.hpp"
 #include "sim/events.hpp"
 #include "wire/codec.hpp"
+#include "wire/heartbeat_codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -21,7 +23,8 @@ constexpr Duration kDelay = 500us;
 constexpr Duration kPass = 1ms;  // what came meanwhile is decided on together
 constexpr Duration kStartEvery = 20ms;
 constexpr Duration kSeedEvery = 300ms;
-constexpr Duration kIdle = 1s;
+constexpr Duration kCalming = 3s;  // before the idle traffic is measured
+constexpr Duration kIdle = 10s;
 constexpr Duration kGrowthPatience = 120s;
 constexpr Duration kLook = 1ms;
 constexpr const char* kType = "cart";
@@ -115,12 +118,14 @@ class Growth {
     result_.crashed = wait_for([this] { return agreed(options_.nodes); });
     result_.crashed_settled = add(result_.crashed, wait_for([this] { return settled(); }));
     tell("machine gone");
+    run_for(kCalming);
     crash(options_.nodes - 2, false);
     result_.vanished = wait_for([this] { return agreed(options_.nodes - 1); });
     result_.vanished_settled = add(result_.vanished, wait_for([this] { return settled(); }));
     start(false);
     wait_for([this] { return agreed(options_.nodes) && settled(); });
     tell("crash of the decider");
+    run_for(kCalming);
     crash(decider(), true);
     result_.decider_crashed = wait_for([this] { return agreed(options_.nodes - 1); });
     result_.decider_settled = add(result_.decider_crashed, wait_for([this] { return settled(); }));
@@ -158,6 +163,7 @@ class Growth {
   }
 
   void idle() {
+    run_for(kCalming);
     for (auto& peer : peers_) peer->published = peer->sent = peer->received = 0;
     run_for(kIdle);
     const double seconds = std::chrono::duration<double>(kIdle).count();
@@ -166,6 +172,8 @@ class Growth {
       result_.digests_per_second += static_cast<double>(peer->published) / seconds / nodes;
       result_.sent_per_second += static_cast<double>(peer->sent) / seconds / nodes;
       result_.received_per_second += static_cast<double>(peer->received) / seconds / nodes;
+      result_.most_sent_per_second =
+          std::max(result_.most_sent_per_second, static_cast<double>(peer->sent) / seconds);
     }
     result_.digest_bytes = last_digest_;
   }
@@ -194,6 +202,7 @@ class Growth {
     config.bootstrap = bootstrap;
     config.seed = number + 1;
     config.hosts = {HostedType{kType, options_.shards}};
+    config.traits.features = features_of({}, {});
     peer.plane = std::make_unique<control::ControlPlane>(events_.now(), std::move(config));
     peer.region = std::make_unique<StubRegion>(peer.info.key, options_.shards);
     if (!bootstrap) ask_seed(peer);
@@ -268,6 +277,8 @@ class Growth {
       publish(peer, ControlMessage(std::move(o->digest)));
     } else if (auto* delta = std::get_if<control::PublishDelta>(&output)) {
       publish(peer, ControlMessage(std::move(delta->delta)));
+    } else if (auto* beat = std::get_if<control::PublishHeartbeat>(&output)) {
+      publish(peer, *beat);
     } else if (auto* send = std::get_if<control::SendControl>(&output)) {
       this->send(peer, send->to, std::move(send->message));
     } else if (auto* connect = std::get_if<control::ConnectNode>(&output)) {
@@ -291,22 +302,39 @@ class Growth {
       last_digest_ = bytes.size();
     }
     const auto shared = std::make_shared<const ControlMessage>(std::move(message));
-    for (auto& to : peers_) {
-      if (to->plane == nullptr || !to->connected.contains(from.info.key)) continue;
-      from.sent += bytes.size();
-      to->received += bytes.size();
-      events_.after(kDelay, [this, &to = *to, shared] { hear(to, *shared); });
-    }
+    broadcast(from, bytes, [this, shared](control::ControlPlane& plane) {
+      if (const auto* digest = std::get_if<Digest>(shared.get()))
+        plane.on_digest(events_.now(), *digest);
+      if (const auto* delta = std::get_if<TableDelta>(shared.get()))
+        plane.on_delta(events_.now(), delta->to.claimant, *delta);
+    });
   }
 
-  void hear(Peer& to, const ControlMessage& message) {
-    if (to.plane == nullptr) return;
-    if (const auto* digest = std::get_if<Digest>(&message)) {
-      to.plane->on_digest(events_.now(), *digest);
-    } else if (const auto* delta = std::get_if<TableDelta>(&message)) {
-      to.plane->on_delta(events_.now(), delta->to.claimant, *delta);
+  void publish(Peer& from, const control::PublishHeartbeat& output) {
+    std::string bytes(output.is_answer ? 1 : 0, wire::kAnswerTopic);
+    wire::encode(bytes, output.heartbeat);
+    broadcast(from, bytes, [this, heartbeat = output.heartbeat](control::ControlPlane& plane) {
+      plane.on_heartbeat(events_.now(), heartbeat);
+    });
+  }
+
+  template <class Hear>
+  void broadcast(Peer& from, const std::string& frame, Hear hear) {
+    std::vector<Peer*> subscribers;
+    for (auto& to : peers_) {
+      if (to->plane == nullptr || !to->connected.contains(from.info.key)) continue;
+      if (frame.front() == wire::kAnswerTopic && to->plane->skips_answers()) continue;
+      from.sent += frame.size();
+      to->received += frame.size();
+      subscribers.push_back(to.get());
     }
-    pass_soon(to);
+    events_.after(kDelay, [this, subscribers = std::move(subscribers), hear] {
+      for (Peer* const to : subscribers) {
+        if (to->plane == nullptr) continue;
+        hear(*to->plane);
+        pass_soon(*to);
+      }
+    });
   }
 
   void send(const Peer& from, NodeKey key, ControlMessage message) {

@@ -26,12 +26,13 @@ struct GrowthResult {
   double digests_per_second = 0;   // that a node publishes then
   double sent_per_second = 0;      // bytes, of one node to all subscribers
   double received_per_second = 0;
-  Duration joined{};           // one more node: all agree on the members
-  Duration joined_settled{};   // and every shard that moves for it has moved
-  double joined_bytes = 0;     // of gossip in that time, received by one node
-  Duration crashed{};          // a node that does not decide: all agree on the members
-  Duration crashed_settled{};  // and every shard has an owner that lives
-  Duration vanished{};         // its machine is gone, nobody refuses a connection; 0: not measured
+  double most_sent_per_second = 0;  // of the busiest node
+  Duration joined{};                // one more node: all agree on the members
+  Duration joined_settled{};        // and every shard that moves for it has moved
+  double joined_bytes = 0;          // of gossip in that time, received by one node
+  Duration crashed{};               // a node that does not decide: all agree on the members
+  Duration crashed_settled{};       // and every shard has an owner that lives
+  Duration vanished{};  // its machine is gone, nobody refuses a connection; 0: not measured
   Duration vanished_settled{};
   Duration decider_crashed{};  // the same for the node that decides
   Duration decider_settled{};

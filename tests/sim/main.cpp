@@ -75,6 +75,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.versions) command += " --versions";
   if (options.rollbacks) command += " --rollbacks";
   if (options.overload) command += " --overload";
+  if (options.quiescent) command += " --quiescent";
   if (options.worker_slots) command += " --worker-slots";
   if (options.watches) command += " --watches";
   if (options.enqueue) command += " --enqueue";
@@ -217,6 +218,7 @@ nlohmann::json growth_json(const shardbus::sim::GrowthResult& result, std::int64
           {"digests_per_s", result.digests_per_second},
           {"gossip_sent_bytes_per_s", result.sent_per_second},
           {"gossip_received_bytes_per_s", result.received_per_second},
+          {"gossip_most_sent_bytes_per_s", result.most_sent_per_second},
           {"join_s", seconds(result.joined)},
           {"join_settled_s", seconds(result.joined_settled)},
           {"join_received_bytes", result.joined_bytes},
@@ -251,13 +253,14 @@ int grow(const Options& options) {
               << seconds(result.formed) << " s; idle: " << result.digest_bytes
               << " bytes a digest, " << static_cast<std::uint64_t>(result.sent_per_second)
               << " bytes/s sent and " << static_cast<std::uint64_t>(result.received_per_second)
-              << " received per node; join " << seconds(result.joined) << " s (balanced "
-              << seconds(result.joined_settled) << "), crash " << seconds(result.crashed)
-              << " s (owned " << seconds(result.crashed_settled) << "), machine gone "
-              << seconds(result.vanished) << " s (owned " << seconds(result.vanished_settled)
-              << "), decider's crash " << seconds(result.decider_crashed) << " s (owned "
-              << seconds(result.decider_settled) << "); " << result.events << " events, "
-              << watch.ms() << " ms\n";
+              << " received per node, at most "
+              << static_cast<std::uint64_t>(result.most_sent_per_second) << " sent; join "
+              << seconds(result.joined) << " s (balanced " << seconds(result.joined_settled)
+              << "), crash " << seconds(result.crashed) << " s (owned "
+              << seconds(result.crashed_settled) << "), machine gone " << seconds(result.vanished)
+              << " s (owned " << seconds(result.vanished_settled) << "), decider's crash "
+              << seconds(result.decider_crashed) << " s (owned " << seconds(result.decider_settled)
+              << "); " << result.events << " events, " << watch.ms() << " ms\n";
   }
   if (options.json) std::cout << all.dump(2) << '\n';
   return code;
@@ -301,6 +304,8 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--workers", run.scenario.workers, "as --durable, with every account in a worker");
   app.add_flag("--versions", run.scenario.versions, "as --workers, with two releases of them");
   app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
+  app.add_flag("--quiescent", run.scenario.quiescent,
+               "the nodes replace digests with heartbeats, as those of a large cluster do");
   app.add_flag("--worker-slots", run.scenario.worker_slots,
                "Workers with few slots, and no rush hours.");
   app.add_flag("--watches", run.scenario.watches, "The durable workload, with watchers.");

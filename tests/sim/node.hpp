@@ -28,10 +28,11 @@ struct Node {
   std::unique_ptr<SimWire> wire;
   std::unique_ptr<runtime::DriverPort> port;
   std::unique_ptr<runtime::Driver> driver;
-  std::unique_ptr<Process> process;   // empty: none runs
-  std::vector<HostedType> hosts;      // that it announces, unless workers host them
-  std::vector<HostedType> offered;    // by its data plane
-  Time hosts_since{};                 // the last change of it while it ran
+  std::unique_ptr<Process> process;  // empty: none runs
+  std::vector<HostedType> hosts;     // that it announces, unless workers host them
+  std::vector<HostedType> offered;   // by its data plane
+  Time hosts_since{};                // the last change of it while it ran
+  bool skips_answers = false;
   std::map<NodeKey, Time> connected;  // and since when it hears their gossip
   bool paused = false;
   bool busy = false;       // a pass of a slow process takes its time

@@ -20,6 +20,7 @@ class World::NodePort final : public runtime::DriverPort {
     node_.connected[node.key] = world_.now() + world_.network_.delay() * 2;
   }
   void unsubscribe(NodeKey node) override { node_.connected.erase(node); }
+  void skip_answers(bool skips) override { node_.skips_answers = skips; }
   void probe(const NodeInfo& node) override { world_.probe(node_, node.key); }
   void observe(const control::ControlOutput& output) override { world_.observe(node_, output); }
 

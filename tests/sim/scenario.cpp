@@ -135,6 +135,7 @@ class Scenario {
     if (options_.splits && !config.durable)
       config.data.traits.features.emplace_back(kPartitionsFeature);
     if (options_.autopilot) draw_autopilot(config);
+    if (options_.quiescent) allow_quiescence(config);
     config.types = types_;
     config.downing = options_.downing;
     const bool by_size = config.downing.policy == DowningPolicy::static_quorum;
@@ -162,6 +163,14 @@ class Scenario {
       type.placement.strategy = kLoadAware;
       type.placement.rebalance.load_smoothing_seconds = 1;
     }
+  }
+
+  void allow_quiescence(WorldConfig& config) {
+    config.quiescent = true;
+    NodeFeatures& features = config.data.traits.features;
+    if (std::ranges::count(features, kQuiescenceFeature) == 0)
+      features.emplace_back(kQuiescenceFeature);
+    types_.front().placement.strict = types_.front().placement.strict && options_.seed % 4 == 0;
   }
 
   void draw_firewall(WorldConfig& config) const {

@@ -228,10 +228,6 @@ TEST(Growth, ASendersBytesDoNotGrowWithTheMembers) {
   EXPECT_LT(large.received_per_second / 11, 1.25 * small.received_per_second / 2);
 }
 
-TEST(Growth, AClusterAboveTwentyNodesConverges) {
-  EXPECT_TRUE(converged(measure_growth({24, 64}, [](const std::string&) {})));
-}
-
 TEST(Operations, ADoubleApplicationIsNamed) {
   RunOptions options;
   options.seeds = 50;

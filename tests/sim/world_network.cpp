@@ -2,6 +2,7 @@
 #include "base/model/text.hpp"
 #include "sim/frame_text.hpp"
 #include "sim/world.hpp"
+#include "wire/heartbeat_codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -16,10 +17,14 @@ void World::observe(const Node& node, const control::ControlOutput& output) {
   if (config_.hash_trace || config_.trace) {
     const std::string text = to_text(output);
     hash(text);
-    if (!std::holds_alternative<control::PublishDigest>(output)) trace(node, text);
+    if (!std::holds_alternative<control::PublishDigest>(output) &&
+        !std::holds_alternative<control::PublishHeartbeat>(output))
+      trace(node, text);
   }
   const auto* event = std::get_if<control::Event>(&output);
-  if (event != nullptr && event->name.starts_with("partition.")) ledger_.count(event->name);
+  if (event != nullptr &&
+      (event->name.starts_with("partition.") || event->name.starts_with("gossip.")))
+    ledger_.count(event->name);
   if (event != nullptr && event->name == "autopilot.decided")
     ledger_.count("autopilot." + event->text.substr(0, event->text.find(' ')));
   const auto* command = std::get_if<control::TellRegion>(&output);
@@ -41,6 +46,8 @@ void World::publish(const Node& node, const std::string& bytes) {
   for (const Node& other : nodes_) {
     const auto connected = other.connected.find(node.info.key);
     if (!other.running() || connected == other.connected.end()) continue;
+    if (other.skips_answers && wire::kEnvelopeTopics.find(bytes.at(0)) == std::string_view::npos)
+      continue;
     if (connected->second <= now()) network_.gossip(node.machine, other.machine, bytes);
   }
 }

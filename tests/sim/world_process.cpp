@@ -57,6 +57,8 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.hosts = announced(node);
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
   control.break_answer_unchecked = config_.breaks.answer_unchecked;
+  if (config_.quiescent) control.small_cluster = 1;
+  node.skips_answers = false;
   node.port = std::make_unique<NodePort>(*this, node);
   node.driver = std::make_unique<runtime::Driver>(std::move(control), *node.port,
                                                   database_.store_of(node.machine));

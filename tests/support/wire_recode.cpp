@@ -3,6 +3,7 @@
 #include "wire/calls_codec.hpp"
 #include "wire/durable_codec.hpp"
 #include "wire/error_codec.hpp"
+#include "wire/heartbeat_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 #include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"
@@ -69,6 +70,8 @@ Errc recode_worker_or_control(const Envelope& in, std::string& out) {
       return through<wire::EffectRequest>(in, out);
     case Kind::part:
       return through<wire::Part>(in, out);
+    case Kind::heartbeat:
+      return through<Heartbeat>(in, out);
     case Kind::drop:
       return through<wire::Drop>(in, out);
     case Kind::withdraw:

@@ -5,6 +5,7 @@
 #include "wire/calls_codec.hpp"
 #include "wire/codec.hpp"
 #include "wire/durable_codec.hpp"
+#include "wire/heartbeat_codec.hpp"
 #include "wire/lifecycle_codec.hpp"
 #include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"

@@ -104,6 +104,7 @@ static void add_partition_samples(Samples& samples, AllocationTable table) {
                                PartitionCommand::Step::change, ticket, type, {root, half}, entry}));
   samples.add("partitioned", control(PartitionAnswer{ticket, a, {rows.name, rows.shard_count}}));
   samples.add("partitioned: stored map", control(PartitionAnswer{{}, a, type}));
+  samples.add("heartbeat", encoded(Heartbeat{a, 300, 17, 300, 180}));
   samples.add("table_part: split", control(TablePart{table}));
   TableDelta delta{{Term{3}, a, 12}, {Term{3}, a, 13}, {}};
   delta.changes = {{{rows.name, half}, rows.shard_count, entry, Cause::split}};

@@ -33,6 +33,7 @@ NodeFeatures features_of(const std::vector<CustomPartitioner>& partitioners,
   features.emplace_back(kValuesFeature);
   features.emplace_back(kCloseFeature);
   features.emplace_back(kServersFeature);
+  features.emplace_back(kQuiescenceFeature);
   for (const CustomPartitioner& one : partitioners) {
     features.emplace_back(kPartitionerFeature).append(one.id).append(" ").append(one.type);
   }

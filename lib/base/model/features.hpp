@@ -26,6 +26,8 @@ inline constexpr std::string_view kValuesFeature = "values";
 inline constexpr std::string_view kCloseFeature = "close";
 // The node names its database servers in its digests.
 inline constexpr std::string_view kServersFeature = "servers";
+// In a large cluster, the node takes the coordinator's heartbeats for signs of life of all members.
+inline constexpr std::string_view kQuiescenceFeature = "quiescence";
 // Name of the settings that carry features in a join.
 inline constexpr const char* kFeatureSetting = "feature";
 // Precedes the id of a custom strategy in PlacementSettings::strategy.

@@ -76,6 +76,7 @@ std::vector<Output> Detector::step(Time now, const Input& input) {
                         [&](const Forget& i) { peers_.erase(i.peer); },
                         [&](const Heard& i) { heard(now, i.peer, true, out); },
                         [&](const Traffic& i) { heard(now, i.peer, false, out); },
+                        [&](const Vouched& i) { vouched(i.at); },
                         [&](const LinkLost& i) {
                           Peer* peer = find(i.peer);
                           if (peer == nullptr) return;
@@ -107,6 +108,11 @@ std::vector<NodeKey> Detector::watched() const {
 Reach Detector::reach(NodeKey peer) const {
   const auto found = peers_.find(peer);
   return found == peers_.end() ? Reach::unreachable : found->second.reach;
+}
+
+bool Detector::has_lost_link(NodeKey peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.link_lost;
 }
 
 double Detector::phi(Time now, NodeKey key) const {
@@ -166,6 +172,15 @@ void Detector::heard(Time now, NodeKey key, bool digest, std::vector<Output>& ou
   peer->reach = Reach::reachable;
   rare_.hit(Mark::heard_again);
   out.emplace_back(Changed{key, Reach::reachable});
+}
+
+// Digests are rare meanwhile. Their intervals must not count, or an outage would be noticed late.
+void Detector::vouched(Time at) {
+  for (auto& [key, peer] : peers_) {
+    if (peer.reach != Reach::reachable) continue;
+    peer.last_heard = std::max(peer.last_heard, at);
+    peer.last_digest = std::max(peer.last_digest, at);
+  }
 }
 
 // Each input asks, and hardly ever an alarm is due: most do not look at all peers.

@@ -51,6 +51,9 @@ struct Heard {
 struct Traffic {
   NodeKey peer;
 };  // data: alive, but no sample
+struct Vouched {
+  Time at;
+};  // another node has heard every peer since then; it revives none
 struct LinkLost {
   NodeKey peer;
 };  // a hint: a shorter acceptable pause until it is heard again
@@ -58,7 +61,7 @@ struct ProofOfDeath {
   NodeKey peer;
 };  // final
 struct Tick {};
-using Input = std::variant<Watch, Forget, Heard, Traffic, LinkLost, ProofOfDeath, Tick>;
+using Input = std::variant<Watch, Forget, Heard, Traffic, Vouched, LinkLost, ProofOfDeath, Tick>;
 
 // --- outputs ---
 struct Changed {
@@ -84,7 +87,8 @@ class Detector {
 
   [[nodiscard]] bool watches(NodeKey peer) const { return peers_.contains(peer); }
   [[nodiscard]] std::vector<NodeKey> watched() const;
-  [[nodiscard]] Reach reach(NodeKey peer) const;  // of an unknown peer: unreachable
+  [[nodiscard]] Reach reach(NodeKey peer) const;         // of an unknown peer: unreachable
+  [[nodiscard]] bool has_lost_link(NodeKey peer) const;  // and has not heard it since
   [[nodiscard]] double phi(Time now, NodeKey peer) const;
   // Inputs about peers that are not watched.
   [[nodiscard]] std::uint64_t ignored_unknown() const { return ignored_unknown_; }
@@ -105,6 +109,7 @@ class Detector {
   void check_own_pause(Time now, std::vector<Output>& out);
   void watch(Time now, NodeKey key);
   void heard(Time now, NodeKey key, bool digest, std::vector<Output>& out);
+  void vouched(Time at);
   void suspect(Time now, std::vector<Output>& out);
   void note_alarm(const Peer& peer);
   static void add_interval(Peer& peer, std::int64_t interval_us, std::size_t window);

@@ -43,6 +43,7 @@ struct ControlConfig {
   std::vector<TypeMap> stored_maps{};   // for a cluster that starts afresh
   AutopilotOptions autopilot{};
   std::optional<Duration> autopilot_patience{};  // none: the smoothing time of each type
+  int small_cluster = 16;  // members; the gossip of more costs each about as much, see Quiescence
 };
 
 }  // namespace shardbus::control

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/model/allocation.hpp"
+#include "base/model/heartbeat.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::control {
@@ -14,6 +15,10 @@ enum class Severity : std::uint8_t { debug, info, warn, error };
 
 struct PublishDigest {
   Digest digest;
+};
+struct PublishHeartbeat {
+  Heartbeat heartbeat;
+  bool is_answer = false;  // only the coordinator needs it
 };
 struct PublishDelta {
   TableDelta delta;
@@ -54,7 +59,7 @@ struct DownSelf {
 };
 using ControlOutput =
     std::variant<ConnectNode, DisconnectNode, TellRegion, SendControl, PublishDelta, PublishDigest,
-                 TableChanged, Event, LeaveDone, DownSelf>;
+                 PublishHeartbeat, TableChanged, Event, LeaveDone, DownSelf>;
 
 std::string to_text(const ControlOutput& output);
 

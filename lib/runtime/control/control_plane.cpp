@@ -74,6 +74,10 @@ void ControlPlane::on_digest(Time now, const Digest& digest) {
   if (parts_->enter(now)) parts_->intake.accept(digest);
 }
 
+void ControlPlane::on_heartbeat(Time now, const Heartbeat& heartbeat) {
+  if (parts_->enter(now)) parts_->quiescence.on_heartbeat(heartbeat);
+}
+
 void ControlPlane::on_delta(Time now, NodeKey from, const TableDelta& delta) {
   if (parts_->enter(now)) parts_->replica.on_delta(from, delta);
 }
@@ -155,10 +159,10 @@ Time ControlPlane::next_deadline() const {
   const Parts& parts = *parts_;
   if (parts.outbox.stopped()) return kNever;
   const Time now = parts.context.now;
-  Time next =
-      std::min({parts.liveness.detector().next_deadline(),
-                parts.leadership.election().next_deadline(), parts.allocator.core().next_deadline(),
-                parts.gossip.next_deadline(), parts.applicant.next_deadline()});
+  Time next = std::min({parts.liveness.detector().next_deadline(),
+                        parts.leadership.election().next_deadline(),
+                        parts.allocator.core().next_deadline(), parts.gossip.next_deadline(),
+                        parts.applicant.next_deadline(), parts.quiescence.next_deadline()});
   if (const Time free = parts.strict.free_at(); free > now) next = std::min(next, free);
   if (takes_part(parts.roster.set(), parts.context.self)) {
     next = std::min(next, parts.resolver.core().next_deadline());

@@ -35,6 +35,7 @@ class ControlPlane {
   ~ControlPlane();
 
   void on_digest(Time now, const Digest& digest);
+  void on_heartbeat(Time now, const Heartbeat& heartbeat);
   void on_delta(Time now, NodeKey from, const TableDelta& delta);
   // From peer links; `from` is this node for the answers and reports of its own region.
   void on_message(Time now, NodeKey from, const ControlMessage& message);
@@ -79,6 +80,10 @@ class ControlPlane {
   [[nodiscard]] Standing standing() const;
   // Whether this node is a member, and has a table if any other has.
   [[nodiscard]] bool knows_cluster() const;
+  // Whether digests are rare, because the coordinator vouches for all members.
+  [[nodiscard]] bool is_quiescent() const;
+  // Whether the heartbeats that answer the coordinator may be filtered out. After take_outputs().
+  [[nodiscard]] bool skips_answers() const;
   [[nodiscard]] bool wants_busy() const;
   // Off, unless this node decides.
   [[nodiscard]] coordinator::AutopilotStatus autopilot() const;

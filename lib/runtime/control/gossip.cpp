@@ -7,7 +7,7 @@ namespace shardbus::control {
 
 Gossip::Gossip(const ControlContext& context, Outbox& outbox, Directory& directory,
                const Roster& roster, Liveness& liveness, Leadership& leadership,
-               const TableReplica& replica, const OwnTypes& own_types)
+               const TableReplica& replica, const OwnTypes& own_types, const Quiescence& quiescence)
     : context_(context),
       outbox_(outbox),
       directory_(directory),
@@ -16,6 +16,7 @@ Gossip::Gossip(const ControlContext& context, Outbox& outbox, Directory& directo
       leadership_(leadership),
       replica_(replica),
       own_types_(own_types),
+      quiescence_(quiescence),
       published_at_(context_.now - context_.config.digest_interval) {}
 
 void Gossip::answer(NodeKey to) {
@@ -31,23 +32,55 @@ void Gossip::keep_answers(const std::function<bool(NodeKey)>& needed) {
 }
 
 Time Gossip::next_deadline() const {
-  return published_at_ +
-         (publish_pending_ ? context_.config.digest_gap : context_.config.digest_interval);
+  return publish_pending_ ? digest_due() : std::min(digest_due(), heartbeat_due());
+}
+
+Time Gossip::digest_due() const {
+  if (publish_pending_) return published_at_ + context_.config.digest_gap;
+  if (!quiescence_.holds()) return published_at_ + context_.config.digest_interval;
+  // All members begin at the same moment, so each takes a phase of its own.
+  const Duration period = quiescence_.long_interval();
+  const Duration phase(static_cast<Duration::rep>(context_.self.value));
+  return published_at_ + period - (published_at_.time_since_epoch() + phase) % period;
+}
+
+Time Gossip::heartbeat_due() const {
+  if (!quiescence_.beats()) return beat_at_ ? context_.now : kNever;
+  return beat_at_ ? *beat_at_ + context_.config.digest_interval : context_.now;
+}
+
+void Gossip::publish(NodeKey join_coordinator) {
+  publish_digest(join_coordinator);
+  if (!publish_pending_ && context_.now >= heartbeat_due()) publish_heartbeat();
+}
+
+void Gossip::publish_heartbeat() {
+  const bool leads = leadership_.election().claiming();
+  Heartbeat heartbeat{context_.self, ++digest_number_};
+  beat_at_.reset();
+  if (quiescence_.beats()) {
+    beat_at_ = context_.now;
+    heartbeat.repeats = unchanged_since_;
+    heartbeat.vote = leads ? heartbeat.number : leadership_.vote().digest;
+    const Duration age = leads ? context_.now - quiescence_.all_heard_at() : Duration{};
+    heartbeat.age_ms =
+        static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(age).count());
+    leadership_.digest_sent(heartbeat.number);
+  }
+  outbox_.add(PublishHeartbeat{heartbeat, !leads});
 }
 
 // What changed goes out at once; a repeat of a newer digest of the same claimant can wait.
-void Gossip::publish(NodeKey join_coordinator) {
+void Gossip::publish_digest(NodeKey join_coordinator) {
   Digest digest = make_digest();
   digest.vote.digest = 0;
   publish_pending_ = !(digest == published_);
-  const Duration wait =
-      publish_pending_ ? context_.config.digest_gap : context_.config.digest_interval;
-  if (context_.now < published_at_ + wait) return;
+  if (context_.now < digest_due()) return;
   const bool with_list = list_is_due();
   published_ = std::move(digest);
   published_at_ = context_.now;
-  publish_pending_ = false;
   Digest numbered = numbered_digest(true);
+  if (std::exchange(publish_pending_, false)) unchanged_since_ = numbered.number;
   // Fresh subscriptions lose what is published before they stand: a joiner and its coordinator also
   // use the link.
   const bool is_coordinator = leadership_.election().claiming();
@@ -124,6 +157,7 @@ std::vector<Repeat> Gossip::repeats() const {
 // one in each interval, for those that missed it. So its cost does not grow with the square of the
 // nodes.
 bool Gossip::list_is_due() const {
+  if (quiescence_.holds()) return false;  // all have the same
   const MemberSet& set = roster_.set();
   const bool news = set.stamp.claimant == context_.self && set.stamp != published_.set.stamp;
   const std::uint64_t turns = std::max<std::uint64_t>(1, set.members.size());

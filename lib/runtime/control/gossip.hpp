@@ -1,9 +1,10 @@
-// Makes this node's digests, and says when and to whom they go.
+// Makes this node's digests and heartbeats, and says when and to whom they go.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "runtime/control/control_context.hpp"
@@ -12,6 +13,7 @@
 #include "runtime/control/liveness.hpp"
 #include "runtime/control/outbox.hpp"
 #include "runtime/control/own_types.hpp"
+#include "runtime/control/quiescence.hpp"
 #include "runtime/control/roster.hpp"
 #include "runtime/control/table_replica.hpp"
 
@@ -21,7 +23,7 @@ class Gossip {
  public:
   Gossip(const ControlContext& context, Outbox& outbox, Directory& directory, const Roster& roster,
          Liveness& liveness, Leadership& leadership, const TableReplica& replica,
-         const OwnTypes& own_types);
+         const OwnTypes& own_types, const Quiescence& quiescence);
 
   // To a node that has an older set.
   void answer(NodeKey to);
@@ -35,6 +37,10 @@ class Gossip {
   void allow_pull() { set_pull_at_ = {}; }
 
  private:
+  void publish_digest(NodeKey join_coordinator);
+  void publish_heartbeat();
+  [[nodiscard]] Time digest_due() const;
+  [[nodiscard]] Time heartbeat_due() const;
   Digest make_digest();
   [[nodiscard]] std::vector<Repeat> repeats() const;
   [[nodiscard]] bool list_is_due() const;
@@ -47,11 +53,14 @@ class Gossip {
   Leadership& leadership_;
   const TableReplica& replica_;
   const OwnTypes& own_types_;
+  const Quiescence& quiescence_;
 
   std::uint64_t digest_number_ = 0;
   Digest published_;  // content of the last one, its set brief
   Time published_at_{};
   bool publish_pending_ = false;
+  std::uint64_t unchanged_since_ = 0;  // the first published digest with that content
+  std::optional<Time> beat_at_;        // none: the last heartbeat ended the quiescence
   Time set_pull_at_{};
   std::map<NodeKey, Time> answered_at_;  // last "here is mine" to a node with an older set
 };

@@ -36,6 +36,16 @@ void Liveness::heard(NodeKey member) {
   heard_at_[member] = context_.now;
 }
 
+void Liveness::vouched(Time at) {
+  step(failure::Vouched{at});
+  vouched_at_ = std::max(vouched_at_, at);
+}
+
+Duration Liveness::silence_of(NodeKey member) const {
+  const auto heard = heard_at_.find(member);
+  return heard == heard_at_.end() ? Duration::max() : context_.now - heard->second;
+}
+
 // Whether the sender has this node in its set. Of a brief set other than this node's nobody knows,
 // so what was known before stays.
 void Liveness::note_counting(const Digest& digest) {
@@ -109,7 +119,8 @@ KeySet Liveness::staying() const {
 ClusterSide Liveness::heard_side() const {
   KeySet heard{context_.self};
   for (const auto& [key, at] : heard_at_) {
-    if (context_.now - at < kHeardLately && !contains(dead_, key)) insert(heard, key);
+    if (context_.now - std::max(at, vouched_at_) < kHeardLately && !contains(dead_, key))
+      insert(heard, key);
   }
   ClusterSide side = downing::side_of(roster_.set(), heard);
   side.quorum = side.quorum && roster_.set().counted;
@@ -151,7 +162,7 @@ Time Liveness::majority_heard_at() const {
   for (const Member& member : members) {
     const auto heard = heard_at_.find(member.node.key);
     if (member.node.key == context_.self) times.push_back(context_.now);
-    if (heard != heard_at_.end()) times.push_back(heard->second);
+    if (heard != heard_at_.end()) times.push_back(std::max(heard->second, vouched_at_));
   }
   const std::size_t needed = members.size() / 2 + 1;
   if (times.size() < needed) return context_.now;

@@ -30,10 +30,14 @@ class Liveness {
   void tick(const std::function<void(Duration)>& paused);
   void step(const failure::Input& input);
   void heard(NodeKey member);
+  // The coordinator has heard every member since then.
+  void vouched(Time at);
   void note_counting(const Digest& digest);
   void watch_members();
   const Unheard& unheard();
   void presume(const KeySet& gone);
+  // How long ago this node itself has heard the member; the maximum if it never has.
+  [[nodiscard]] Duration silence_of(NodeKey member) const;
   [[nodiscard]] KeySet staying() const;
   [[nodiscard]] ClusterSide heard_side() const;
   [[nodiscard]] ClusterSide possible_side() const;
@@ -54,9 +58,10 @@ class Liveness {
 
   failure::Detector detector_;
   std::map<NodeKey, Time> heard_at_;  // of members, when their last digest came
-  KeySet counted_by_;                 // whose digests had this node in their set
-  KeySet dead_;                       // proven dead, while they take part in the set
-  KeySet presumed_;                   // by downing: taken for gone
+  Time vouched_at_{};
+  KeySet counted_by_;  // whose digests had this node in their set
+  KeySet dead_;        // proven dead, while they take part in the set
+  KeySet presumed_;    // by downing: taken for gone
   Unheard unheard_;
 };
 

@@ -22,6 +22,7 @@ void Parts::conclude() {
   strict.note_waits();
   KeySet others = applicant.contacts();
   for (const NodeInfo& joiner : desk.joiners()) insert(others, joiner.key);
+  quiescence.review(!others.empty());
   connections.sync(std::move(others));
   replica.flush();
   gossip.publish(applicant.coordinator());

@@ -20,6 +20,7 @@
 #include "runtime/control/member_changes.hpp"
 #include "runtime/control/overlaps.hpp"
 #include "runtime/control/own_types.hpp"
+#include "runtime/control/quiescence.hpp"
 #include "runtime/control/resolver.hpp"
 #include "runtime/control/roster.hpp"
 #include "runtime/control/strict_guard.hpp"
@@ -48,7 +49,9 @@ struct Parts {
   OwnTypes own_types{context, outbox, directory, roster, liveness, replica, servers};
   KnownTypes known{context, outbox, directory, roster, own_types};
   Overlaps overlaps{context, outbox, liveness, replica, known};
-  Gossip gossip{context, outbox, directory, roster, liveness, leadership, replica, own_types};
+  Quiescence quiescence{context, outbox, directory, roster, liveness, leadership, own_types};
+  Gossip gossip{context,    outbox,  directory, roster,    liveness,
+                leadership, replica, own_types, quiescence};
   Applicant applicant{context, outbox, directory, roster, own_types, gossip};
   Connections connections{context, outbox, directory, roster, liveness};
   Deaths deaths{context, outbox, directory, roster, liveness, replica, gossip, connections};

@@ -139,6 +139,14 @@ ClusterSide ControlPlane::possible_side() const {
   return parts_->liveness.possible_side();
 }
 
+bool ControlPlane::is_quiescent() const {
+  return parts_->quiescence.holds();
+}
+
+bool ControlPlane::skips_answers() const {
+  return parts_->quiescence.skips_answers();
+}
+
 bool ControlPlane::member_lacks(std::string_view feature) const {
   return std::ranges::any_of(members().members, [&](const Member& member) {
     const Digest* heard = parts_->directory.digest_of(member.node.key);

@@ -13,8 +13,13 @@ TableReplica::TableReplica(ControlContext& context, Outbox& outbox, Directory& d
       directory_(directory),
       roster_(roster),
       liveness_(liveness),
-      leadership_(leadership),
-      table_hash_(table_hash(table_)) {}
+      leadership_(leadership) {}
+
+// A table may have megabytes, and many deltas can come in one batch.
+std::uint64_t TableReplica::hash() const {
+  if (!table_hash_) table_hash_ = table_hash(table_);
+  return *table_hash_;
+}
 
 std::uint64_t TableReplica::shards_of(NodeKey node) const {
   const auto load = loads_.find(node);
@@ -22,8 +27,8 @@ std::uint64_t TableReplica::shards_of(NodeKey node) const {
 }
 
 void TableReplica::compare(const Digest& digest) {
-  const bool differs = digest.table == table_.version && digest.table_hash != table_hash_ &&
-                       digest.from.key == digest.table.claimant;
+  const bool differs = digest.table == table_.version && digest.from.key == digest.table.claimant &&
+                       digest.table_hash != hash();
   if (digest.table > table_.version) pull(digest.from.key, table_.version);
   if (differs) pull(digest.from.key, TableVersion{});
 }
@@ -31,13 +36,13 @@ void TableReplica::compare(const Digest& digest) {
 void TableReplica::publish(TableDelta delta, const AllocationTable& table) {
   note_delta(delta);
   table_ = table;
+  table_hash_.reset();
   outbox_.add(PublishDelta{std::move(delta)});
 }
 
 void TableReplica::flush() {
   if (table_told_ == table_.version) return;
   table_told_ = table_.version;
-  table_hash_ = table_hash(table_);
   count_loads();
   outbox_.add(TableChanged{table_});
 }
@@ -51,7 +56,7 @@ void TableReplica::on_delta(NodeKey from, const TableDelta& delta) {
     leadership_.see_table(delta.to);
     note_delta(delta);
     shardbus::apply(table_, delta);
-    table_hash_ = table_hash(table_);
+    table_hash_.reset();
   } else {
     pull(from, table_.version);
   }
@@ -65,7 +70,7 @@ void TableReplica::adopt(NodeKey from, const AllocationTable& table) {
     leadership_.see_table(table.version);
     note_table(table);
     table_ = table;
-    table_hash_ = table_hash(table_);
+    table_hash_.reset();
     context_.rare.hit_if(mends, Mark::table_mended);
     if (mends) table_told_ = TableVersion{};
   } else {

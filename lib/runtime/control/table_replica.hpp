@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 
 #include "runtime/control/control_context.hpp"
 #include "runtime/control/directory.hpp"
@@ -31,7 +32,7 @@ class TableReplica {
   void on_pull(NodeKey from, const TablePull& request);
 
   [[nodiscard]] const AllocationTable& table() const { return table_; }
-  [[nodiscard]] std::uint64_t hash() const { return table_hash_; }
+  [[nodiscard]] std::uint64_t hash() const;
   [[nodiscard]] const std::deque<Change>& history() const { return history_; }
   void allow_pull() { pull_at_ = {}; }
 
@@ -50,7 +51,7 @@ class TableReplica {
   Leadership& leadership_;
 
   AllocationTable table_;
-  std::uint64_t table_hash_ = 0;
+  mutable std::optional<std::uint64_t> table_hash_;
   TableVersion table_told_;
   std::map<NodeKey, std::uint64_t> loads_;  // shards of each owner in the table told last
   std::deque<Change> history_;

@@ -26,6 +26,10 @@ std::string text(const PublishDelta& o) {
 std::string text(const PublishDigest& o) {
   return "publish " + shardbus::to_text(o.digest);
 }
+std::string text(const PublishHeartbeat& o) {
+  return "heartbeat " + std::to_string(o.heartbeat.number) + " repeats " +
+         std::to_string(o.heartbeat.repeats);
+}
 std::string text(const TableChanged& o) {
   return "table " + shardbus::to_text(o.table);
 }

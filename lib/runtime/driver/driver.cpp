@@ -11,6 +11,7 @@
 #include "runtime/data/data_plane.hpp"
 #include "runtime/driver/stored_maps.hpp"
 #include "wire/codec.hpp"
+#include "wire/heartbeat_codec.hpp"
 #include "wire/limits.hpp"
 
 namespace shardbus::runtime {
@@ -51,7 +52,14 @@ void Driver::start(Time now, bool bootstrap) {
 Driver::Gossip Driver::on_gossip(Time now, std::string_view frame) {
   wire::Envelope envelope;
   ControlMessage message;
+  if (frame.starts_with(wire::kAnswerTopic)) frame.remove_prefix(1);
   if (wire::next_envelope(frame, envelope) != Errc::ok) return {};
+  if (envelope.kind == wire::Kind::heartbeat) {
+    Heartbeat heartbeat;
+    if (wire::decode(envelope, heartbeat) != Errc::ok) return {};
+    if (started()) control_->on_heartbeat(now, heartbeat);
+    return {true, heartbeat.from};
+  }
   if (wire::decode(envelope, message) != Errc::ok) return {};
   if (const auto* digest = std::get_if<Digest>(&message)) {
     if (started()) control_->on_digest(now, *digest);
@@ -143,7 +151,11 @@ Time Driver::next_deadline() const {
 }
 
 void Driver::apply_outputs() {
-  for (control::ControlOutput& output : control_->take_outputs()) {
+  std::vector<control::ControlOutput> outputs = control_->take_outputs();
+  // Before any new connection, because an older node cuts a subscriber that names a topic.
+  const bool skips = control_->skips_answers();
+  if (std::exchange(skips_answers_, skips) != skips) port_.skip_answers(skips);
+  for (control::ControlOutput& output : outputs) {
     port_.observe(output);
     apply(output);
   }
@@ -166,6 +178,11 @@ void Driver::arbitrate(Time now) {
 void Driver::apply(control::ControlOutput& output) {
   const Overloaded cases{
       [this](control::PublishDigest& o) { publish(std::move(o.digest)); },
+      [this](control::PublishHeartbeat& o) {
+        std::string frame(o.is_answer ? 1 : 0, wire::kAnswerTopic);
+        wire::encode(frame, o.heartbeat);
+        port_.publish(frame);
+      },
       [this](control::PublishDelta& o) { publish(std::move(o.delta)); },
       [this](control::ConnectNode& o) { connect(o.node); },
       [this](control::DisconnectNode& o) { disconnect(o); },

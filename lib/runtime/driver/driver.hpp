@@ -132,6 +132,7 @@ class Driver {
   Time lost_side_until_{};
   Time servers_due_{};
   std::string removal_reason_;
+  bool skips_answers_ = false;  // as the port was told
   bool removed_ = false;
   std::optional<StopStage> stage_;
 };

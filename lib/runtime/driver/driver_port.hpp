@@ -24,6 +24,9 @@ class DriverPort {
   virtual void publish(const std::string& gossip) = 0;
   virtual void subscribe(const NodeInfo& node) = 0;
   virtual void unsubscribe(NodeKey node) = 0;
+  // Whether gossip frames with wire::kAnswerTopic are left out, at all publishers. At first none
+  // is.
+  virtual void skip_answers(bool skips) = 0;
   // Checks whether the node's port refuses connections, for ControlPlane::on_proof_of_death.
   virtual void probe(const NodeInfo& node) = 0;
 

@@ -8,6 +8,7 @@
 #include "runtime/node/database_pilot.hpp"
 #include "transport/now.hpp"
 #include "transport/threads.hpp"
+#include "wire/heartbeat_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -169,6 +170,7 @@ void ControlLoop::service_gossip() {
   const Duration patience =
       std::max<Duration>(kGossipPatience, 10 * options_.control.digest_interval);
   gossip_.service(now);
+  if (driver_.started() && driver_.control().is_quiescent()) gossip_.excuse_silence(now);
   // Sooner than the reconnect, so that a changed address is found before the node is unreachable.
   for (const std::string& trouble : gossip_.follow_names(now, patience / 3))
     events_.tell(LogLevel::warn, "link.unresolved", trouble + "; check `advertise` on that node");
@@ -273,6 +275,10 @@ void ControlLoop::subscribe(const NodeInfo& node) {
 void ControlLoop::unsubscribe(NodeKey node) {
   gossip_.disconnect(node);
   death_probe_.forget(node.value);
+}
+
+void ControlLoop::skip_answers(bool skips) {
+  gossip_.set_topics(skips ? wire::kEnvelopeTopics : std::string_view());
 }
 
 void ControlLoop::probe(const NodeInfo& node) {

@@ -91,6 +91,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void publish(const std::string& gossip) override { gossip_.publish(gossip); }
   void subscribe(const NodeInfo& node) override;
   void unsubscribe(NodeKey node) override;
+  void skip_answers(bool skips) override;
   void probe(const NodeInfo& node) override;
   void observe(const control::ControlOutput& output) override;
 

@@ -15,6 +15,7 @@ class DriverTest : public PlaneTest, public DriverPort {
   void publish(const std::string& gossip) override { published_ = gossip; }
   void subscribe(const NodeInfo& node) override { subscribed_.insert(node.key); }
   void unsubscribe(NodeKey node) override { subscribed_.erase(node); }
+  void skip_answers(bool) override {}
   void probe(const NodeInfo& node) override { probed_.push_back(node.key); }
   void observe(const control::ControlOutput&) override {}
   [[nodiscard]] bool left() const { return node_.plane->parts().standing.left; }
