@@ -117,7 +117,8 @@ TEST_F(Quiescent, ASplitIsResolvedAsQuicklyAndWithoutTwoOwners) {
 
 TEST_F(Quiescent, ABrokenLinkThatTheCoordinatorCannotSeeIsFound) {
   start();
-  world_->set_weather(3, 5, {.drop = 1});
+  world_->block(3, 5);
+  world_->block(5, 3);
   EXPECT_LT(time_until_members(0, kMachines - 1), 15s);
   EXPECT_EQ(world_->node(5).lives, 2);
 }

@@ -162,9 +162,13 @@ void Detector::heard(Time now, NodeKey key, bool digest, std::vector<Output>& ou
   Peer* peer = find(key);
   if (peer == nullptr || peer->reach == Reach::dead) return;
   // The gap of an outage is no sample: it would make the next outage harder to see.
-  const bool sample = digest && peer->reach == Reach::reachable && !peer->link_lost;
+  const bool sample =
+      digest && peer->reach == Reach::reachable && !peer->link_lost && !peer->vouched;
   if (sample) add_interval(*peer, to_us(now - peer->last_digest), config_.window);
-  if (digest) peer->last_digest = now;
+  if (digest) {
+    peer->last_digest = now;
+    peer->vouched = false;
+  }
   peer->last_heard = now;
   peer->link_lost = false;
   note_alarm(*peer);
@@ -179,7 +183,7 @@ void Detector::vouched(Time at) {
   for (auto& [key, peer] : peers_) {
     if (peer.reach != Reach::reachable) continue;
     peer.last_heard = std::max(peer.last_heard, at);
-    peer.last_digest = std::max(peer.last_digest, at);
+    peer.vouched = peer.vouched || at > peer.last_digest;
   }
 }
 

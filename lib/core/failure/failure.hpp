@@ -98,6 +98,7 @@ class Detector {
   struct Peer {
     Reach reach = Reach::reachable;
     bool link_lost = false;
+    bool vouched = false;  // since its last digest
     Time last_heard;
     Time last_digest;
     std::deque<std::int64_t> intervals_us;
