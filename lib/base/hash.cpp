@@ -19,32 +19,43 @@ std::uint64_t braces_of(const char* eight) noexcept {
   return (word - kOnes) & ~word & (kOnes << 7);
 }
 
-// Rare, and kept out of its caller, which would have to make room for it each time.
-[[gnu::noinline]] std::uint64_t hash_of_tag(std::string_view id) noexcept {
-  return fnv1a64(hash_tag(id));
+ShardId shard_of_hash(std::uint64_t hash, std::uint32_t shard_count) noexcept {
+  const bool power_of_two = (shard_count & (shard_count - 1)) == 0;
+  return ShardId{static_cast<std::uint32_t>(power_of_two ? hash & (shard_count - 1)  // no division
+                                                         : hash % shard_count)};
+}
+
+// These two are kept out of their caller, which would have to make room for them each time.
+[[gnu::noinline]] ShardId shard_of_tag(std::string_view id, std::uint32_t shard_count) noexcept {
+  return shard_of_hash(fnv1a64(hash_tag(id)), shard_count);
+}
+
+[[gnu::noinline]] ShardId shard_of_short(std::string_view id, std::uint32_t shard_count) noexcept {
+  std::uint64_t hash = kFnvStart;
+  for (const char byte : id) {
+    if (byte == '{') return shard_of_tag(id, shard_count);
+    hash = fnv1a64_add(hash, byte);
+  }
+  return shard_of_hash(hash, shard_count);
 }
 
 }  // namespace
 
 // Every message asks this, some twice. A byte has to wait for the hash of the one before it, and
-// the search for a tag goes on beside that: 3 ns less than one after the other.
-ShardId shard_of(std::string_view id, std::uint32_t shard_count) noexcept {
+// the search for a tag goes on beside that.
+[[gnu::noinline]] ShardId shard_of(std::string_view id, std::uint32_t shard_count) noexcept {
+  if (id.size() < 8) return shard_of_short(id, shard_count);
   std::uint64_t hash = kFnvStart;
-  std::uint64_t braces = 0;
   const char* at = id.data();
-  std::size_t left = id.size();
-  for (; left >= 8; at += 8, left -= 8) {
-    braces |= braces_of(at);
+  const char* const end = at + id.size();
+  if (braces_of(end - 8) != 0) return shard_of_tag(id, shard_count);
+  do {
+    if (braces_of(at) != 0) return shard_of_tag(id, shard_count);
     hash = add_four(add_four(hash, at), at + 4);
-  }
-  for (; left > 0; ++at, --left) {
-    braces |= *at == '{' ? 1 : 0;
-    hash = fnv1a64_add(hash, *at);
-  }
-  if (braces != 0) hash = hash_of_tag(id);
-  const bool power_of_two = (shard_count & (shard_count - 1)) == 0;
-  return ShardId{static_cast<std::uint32_t>(power_of_two ? hash & (shard_count - 1)  // no division
-                                                         : hash % shard_count)};
+    at += 8;
+  } while (end - at >= 8);
+  for (; at != end; ++at) hash = fnv1a64_add(hash, *at);
+  return shard_of_hash(hash, shard_count);
 }
 
 NodeKey node_key(std::string_view name, std::uint64_t incarnation) noexcept {

@@ -40,7 +40,8 @@ void ClientRouter::count_anew(Type& type, std::uint32_t shard_count) {
   for (Shard& shard : type.shards) shard.route.start_via(sessions_.any());
 }
 
-Errc ClientRouter::submit(wire::Message& message, std::uint64_t slot, Time deadline) {
+[[gnu::flatten]] Errc ClientRouter::submit(wire::Message& message, std::uint64_t slot,
+                                           Time deadline) {
   Type* type = smart_ ? find_type(message.type) : nullptr;
   if (type == nullptr) return submit_anywhere(message, slot, deadline);
   const auto count = static_cast<std::uint32_t>(type->shards.size());
@@ -80,21 +81,23 @@ Errc ClientRouter::forward(Shard& shard, wire::Message& message, std::uint64_t s
 }
 
 // None: the message has to wait.
-NodeKey ClientRouter::entry_node(SplitRoute& split, std::string_view id) {
+[[gnu::noinline]] NodeKey ClientRouter::entry_node(SplitRoute& split, std::string_view id) {
   if (!split.awaited().empty() || split.ended()) return kNoNode;
   SplitRoute::Lane& lane = split.lane_of(id);
   if (lane.via == kNoNode) lane.via = sessions_.stays(lane.owner) ? lane.owner : sessions_.any();
   return sessions_.stays(lane.via) ? lane.via : kNoNode;
 }
 
-Errc ClientRouter::send_through(NodeKey node, wire::Message& message, std::uint64_t slot) {
+[[gnu::noinline]] Errc ClientRouter::send_through(NodeKey node, wire::Message& message,
+                                                  std::uint64_t slot) {
   message.generation = {};  // one that was put back may have one
   if (slot != 0) outcomes_.sent_to(slot, node);
   return sessions_.send(node, message);
 }
 
 // A type whose shards we do not know, or a simple client: any node finds the way.
-Errc ClientRouter::submit_anywhere(wire::Message& message, std::uint64_t slot, Time deadline) {
+[[gnu::noinline]] Errc ClientRouter::submit_anywhere(wire::Message& message, std::uint64_t slot,
+                                                     Time deadline) {
   if (message.type == kDelayType && slot != 0) [[unlikely]] {
     outcomes_.asks().wait_until(slot, deadline);
     return Errc::ok;
@@ -108,8 +111,8 @@ Errc ClientRouter::submit_anywhere(wire::Message& message, std::uint64_t slot, T
   return sessions_.send(home, message);
 }
 
-Errc ClientRouter::hold(HeldMessages& queue, const wire::Message& message, std::uint64_t slot,
-                        Time deadline) {
+[[gnu::noinline]] Errc ClientRouter::hold(HeldMessages& queue, const wire::Message& message,
+                                          std::uint64_t slot, Time deadline) {
   const bool full = held_total_ >= kHeldMax || held_bytes_ >= kHeldBytesMax;
   if (full && !sessions_.accepted()) return Errc::overloaded;
   if (!sessions_.accepted() && !sessions_.lockout().empty()) return Errc::not_authorised;

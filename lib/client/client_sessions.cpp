@@ -82,12 +82,19 @@ ClientSessions::Session* ClientSessions::find(std::uint64_t peer) {
 
 Errc ClientSessions::commit(Session& session, std::size_t before, wire::Kind kind) {
   const std::size_t bytes = session.batch.size() - before;
+  if (bytes > session.frame_bytes || !session.waiting.empty() ||
+      (wire::is_counted(kind) && !session.credit.covers(bytes))) [[unlikely]]
+    return put_aside(session, before, kind);
+  take(session, before, kind);
+  return Errc::ok;
+}
+
+[[gnu::noinline]] Errc ClientSessions::put_aside(Session& session, std::size_t before,
+                                                 wire::Kind kind) {
+  const std::size_t bytes = session.batch.size() - before;
   Errc outcome = Errc::ok;
   if (bytes > session.frame_bytes) {
     outcome = Errc::too_large;
-  } else if (session.waiting.empty() && (!wire::is_counted(kind) || session.credit.covers(bytes))) {
-    take(session, before, kind);
-    return Errc::ok;
   } else if (is_full(session, bytes) && !accepted_) {
     outcome = Errc::overloaded;
   } else {
@@ -145,12 +152,8 @@ void ClientSessions::take(Session& session, std::size_t before, wire::Kind kind)
     session.credit.use(session.batch.size() - before);
     session.receipts.on_sent(kind == wire::Kind::tell);
   }
-  if (session.batch.size() > session.frame_bytes) {
-    std::string last = session.batch.substr(before);
-    session.batch.resize(before);
-    flush(session);
-    session.batch = std::move(last);
-  }
+  if (session.batch.size() > session.frame_bytes) [[unlikely]]
+    flush_up_to(session, before);
   ++session.batch_count;
   session.asked += kind == wire::Kind::ask ? 1 : 0;
   if (session.batch.size() >= wire::kFlushBytes || session.batch_count >= session.batch_max) {
@@ -158,7 +161,14 @@ void ClientSessions::take(Session& session, std::size_t before, wire::Kind kind)
   }
 }
 
-void ClientSessions::flush(Session& session) {
+[[gnu::noinline]] void ClientSessions::flush_up_to(Session& session, std::size_t end) {
+  std::string rest = session.batch.substr(end);
+  session.batch.resize(end);
+  flush(session);
+  session.batch = std::move(rest);
+}
+
+[[gnu::noinline]] void ClientSessions::flush(Session& session) {
   hold_.on_sent(now_, std::exchange(session.asked, 0));
   session.flush(now_, [&](std::string_view frame) { return port_.send(session.peer, frame); });
 }
@@ -166,12 +176,16 @@ void ClientSessions::flush(Session& session) {
 void ClientSessions::flush() {
   std::uint64_t envelopes = 0;
   std::size_t largest = 0;
+  bool blocked = false;
   for (const auto& [node, session] : by_node_) {
     envelopes += session->batch_count;
     largest = std::max(largest, session->batch.size());
+    blocked |= !session->blocked.empty();
   }
-  if (hold_.holds(now_, envelopes, largest)) return;
-  for (auto& [node, session] : by_node_) flush(*session);
+  if (hold_.holds(now_, envelopes, largest) || (envelopes == 0 && !blocked)) return;
+  for (auto& [node, session] : by_node_) {
+    if (session->batch_count > 0 || !session->blocked.empty()) flush(*session);
+  }
 }
 
 void ClientSessions::withdraw(NodeKey node, const wire::Withdraw& ask) {

@@ -219,6 +219,8 @@ class ClientSessions {
            session.waiting_bytes + bytes >= settings_.waiting_bytes_limit;
   }
   Errc commit(Session& session, std::size_t before, wire::Kind kind);
+  Errc put_aside(Session& session, std::size_t before, wire::Kind kind);
+  void flush_up_to(Session& session, std::size_t end);
   void take(Session& session, std::size_t before, wire::Kind kind);
   void flush(Session& session);
   void pump(Session& session);

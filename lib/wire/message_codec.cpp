@@ -1,4 +1,5 @@
 // tell, ask, reply, error: the path that every message takes, so no allocation but for `out`.
+#include <algorithm>
 #include <cassert>
 #include <limits>
 
@@ -93,12 +94,18 @@ void read_reply(Cursor& in, std::uint32_t items, Envelope& out) {
   if (items > taken) in.skip(items - taken);
 }
 
+[[gnu::noinline]] void make_room(std::string& out, std::size_t bytes) {
+  out.reserve(std::max(out.size() + bytes, 2 * out.capacity()));
+}
+
 // Appends what `put` writes: at most `most` bytes, of which it returns the end. By way of the stack
 // it would be read again right after it was written in small pieces, which costs more than all the
 // writing; and C++20 fills a string that grows with zeros first.
 template <class Put>
 void append_written(std::string& out, std::size_t most, Put put) {
   const std::size_t before = out.size();
+  if (out.capacity() - before < most) [[unlikely]]
+    make_room(out, most);
   const auto write = [&](char* bytes, std::size_t) {
     return static_cast<std::size_t>(put(bytes + before) - bytes);
   };
@@ -116,7 +123,7 @@ Errc next_envelope(std::string_view& rest, Envelope& out) noexcept {
   return quick_envelope(rest, out) ? Errc::ok : any_envelope(rest, out);
 }
 
-Errc any_envelope(std::string_view& rest, Envelope& out) noexcept {
+[[gnu::noinline]] Errc any_envelope(std::string_view& rest, Envelope& out) noexcept {
   Cursor in(rest);
   const std::uint32_t count = in.array();
   const std::uint64_t kind = in.uint();
@@ -159,7 +166,7 @@ Envelope own_envelope(std::string_view envelope) noexcept {
   return out;
 }
 
-void encode(std::string& out, const Message& message) {
+[[gnu::flatten]] void encode(std::string& out, const Message& message) {
   const std::size_t head_max = kSmallHeadBytesMax + correlation_bytes_max(message.correlation) +
                                message.type.size() + message.id.size() + message.method.size() +
                                2 * kGenerationBytesMax + message.headers.size() +
@@ -184,7 +191,7 @@ void encode(std::string& out, const Message& message) {
   if (!small) out.append(message.payload);
 }
 
-void encode(std::string& out, const Reply& reply) {
+[[gnu::flatten]] void encode(std::string& out, const Reply& reply) {
   if (reply.code != 0) return encode_error(out, reply);
   const std::string_view content = reply.payload;
   const std::size_t head_max =

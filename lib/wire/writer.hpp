@@ -58,14 +58,15 @@ inline char* put_raw(char* at, std::string_view bytes) {
   const std::size_t size = bytes.size();
   const char* from = bytes.data();
   const auto ends = [&]<std::size_t Half>() {
-    char first[Half], last[Half];
-    std::memcpy(first, from, Half);
-    std::memcpy(last, from + size - Half, Half);
-    std::memcpy(at, first, Half);
-    std::memcpy(at + size - Half, last, Half);
+    std::memcpy(at, from, Half);
+    std::memcpy(at + size - Half, from + size - Half, Half);
   };
   if (size > 16) {
-    std::memcpy(at, from, size);
+    if (size > 64) {
+      std::memcpy(at, from, size);
+    } else {
+      size > 32 ? ends.template operator()<32>() : ends.template operator()<16>();
+    }
   } else if (size >= 8) {
     ends.template operator()<8>();
   } else if (size >= 4) {

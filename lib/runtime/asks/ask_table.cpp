@@ -32,23 +32,34 @@ bool send_encoded(Links& links, NodeKey node, const std::string& encoded) {
 }  // namespace
 
 void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) {
+  if (node == kNoNode || !reply.ok() || reply.payload.size() > wire::kPayloadBytesMax) [[unlikely]]
+    return answer_unusual(node, slot, reply);
+  pass_back(node, slot, reply);
+}
+
+[[gnu::noinline]] void AskTable::answer_unusual(NodeKey node, std::uint64_t slot,
+                                                const ReplyView& reply) {
+  const std::string_view text = reply.text.substr(0, wire::kTextBytesMax);
   if (node == kNoNode) {
     // A tell, by its entity.
-    if (!reply.ok()) refuse(node, slot, reply.error, reply.text.substr(0, wire::kTextBytesMax));
+    if (!reply.ok()) refuse(node, slot, reply.error, text);
     return;
   }
-  if (reply.payload.size() > wire::kPayloadBytesMax) {
-    return answer(node, slot, {Errc::handler_failed, oversized_reply(reply.payload.size()), {}});
-  }
+  if (reply.payload.size() > wire::kPayloadBytesMax)
+    return pass_back(node, slot, {Errc::handler_failed, oversized_reply(reply.payload.size()), {}});
   if (reply.error == Errc::rejected && reply.payload.size() > wire::kDetailsBytesMax)
-    return answer(node, slot,
-                  {Errc::handler_failed, "the details of a rejection may have 65536 bytes", {}});
-  if (reply.text.size() > wire::kTextBytesMax) {
-    const std::string_view text = reply.text.substr(0, wire::kTextBytesMax);
-    return answer(node, slot, {reply.error, text, reply.payload});
-  }
+    return pass_back(node, slot,
+                     {Errc::handler_failed, "the details of a rejection may have 65536 bytes", {}});
+  pass_back(node, slot, {reply.error, text, reply.payload});
+}
+
+void AskTable::pass_back(NodeKey node, std::uint64_t slot, const ReplyView& reply) {
   stop_timing({node.value, slot});
-  if (node == context_.self()) return answer_own(slot, reply);
+  node == context_.self() ? answer_own(slot, reply) : answer_other(node, slot, reply);
+}
+
+[[gnu::noinline]] void AskTable::answer_other(NodeKey node, std::uint64_t slot,
+                                              const ReplyView& reply) {
   const wire::Reply envelope{
       {{}, node, slot}, static_cast<std::uint16_t>(reply.error), reply.text, reply.payload};
   if (links_.send(node, envelope)) return;
@@ -68,7 +79,7 @@ void AskTable::answer(NodeKey node, std::uint64_t slot, const ReplyView& reply) 
 }
 
 // Most are read where they stand.
-void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
+[[gnu::flatten]] void AskTable::answer_own(std::uint64_t slot, const ReplyView& reply) {
   Asks::Ask* const ask = asks_.find(slot);
   if (ask == nullptr) return context_.drop_reply("its ask has ended already");
   AskOrigin& origin = ask->origin;
@@ -125,7 +136,8 @@ void AskTable::abandon(Errc code, std::string_view text) {
   run_deferred(all);
 }
 
-void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text, std::string_view cause) {
+[[gnu::noinline]] void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text,
+                                      std::string_view cause) {
   const std::string fields = detail::ErrorFields{cause}.packed();
   const ReplyView reply{code, text, fields};
   AskOrigin& origin = ask.origin;
@@ -134,12 +146,14 @@ void AskTable::fail(Asks::Ask&& ask, Errc code, std::string_view text, std::stri
   sessions_.answer(origin.session, origin.opaque, reply);
 }
 
-void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text) {
+[[gnu::noinline]] void AskTable::refuse(NodeKey asker, std::uint64_t slot, Errc code,
+                                        std::string_view text) {
   if (asker != kNoNode) return answer(asker, slot, {code, text, {}});
   context_.drop_tell(code, text);
 }
 
-void AskTable::refuse(const wire::Message& message, Errc code, std::string_view text) {
+[[gnu::noinline]] void AskTable::refuse(const wire::Message& message, Errc code,
+                                        std::string_view text) {
   const wire::Correlation& port = message.correlation;
   if (port.is_port()) return answer(port.node, port.slot, {code, text, {}});
   refuse(kNoNode, 0, code,

@@ -79,6 +79,9 @@ class AskTable {
   };
 
   void relay_early_replies();
+  void answer_unusual(NodeKey node, std::uint64_t slot, const ReplyView& reply);
+  void pass_back(NodeKey node, std::uint64_t slot, const ReplyView& reply);
+  void answer_other(NodeKey node, std::uint64_t slot, const ReplyView& reply);
   void answer_own(std::uint64_t slot, const ReplyView& reply);
   void count_ending(const AskOrigin& origin, const ReplyView& reply) {
     if (origin.admin) return;

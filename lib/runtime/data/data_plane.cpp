@@ -59,7 +59,7 @@ void DataPlane::end() {
   if (parts_.local.next_wake() <= parts_.context.now) parts_.local.wake_sleepers();
   if (parts_.entities.activations.timers().next_deadline() <= parts_.context.app_now())
     parts_.entities.fire_timers();
-  run(budget);
+  if (parts_.regions.any_moving() || has_work()) run(budget);
   if (parts_.context.now >= next_tick_) {
     tick();
     run(budget);

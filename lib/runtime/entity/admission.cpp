@@ -28,8 +28,9 @@ bool waits_for_reader(Work& work, const AskTable& asks) {
 }  // namespace
 
 // Handles plain messages for inline entities, which most are, and leaves the rest to deliver_any.
-[[gnu::flatten]] void Admission::deliver(EntityShard& shard, std::uint64_t sender,
-                                         const wire::Message& message, Time deadline) {
+[[gnu::flatten, gnu::noinline]] void Admission::deliver(EntityShard& shard, std::uint64_t sender,
+                                                        const wire::Message& message,
+                                                        Time deadline) {
   context_.count(Count::delivered);
   traffic_.count(shard, message, deadline);
   if (tracer_.root_due()) [[unlikely]]

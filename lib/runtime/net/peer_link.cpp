@@ -5,7 +5,7 @@
 
 namespace shardbus::runtime {
 
-bool PeerLink::put_aside(std::size_t before, Sort sort) {
+[[gnu::noinline]] bool PeerLink::put_aside(std::size_t before, Sort sort) {
   const bool fits = queue_.push(std::string_view(batch).substr(before), sort);
   shared_.pressed = shared_.pressed || queue_.is_pressed();
   batch.resize(batch_count == 0 ? 0 : before);
@@ -47,7 +47,7 @@ void PeerLink::take(std::size_t before, Sort sort) {
   }
 }
 
-void PeerLink::flush() {
+[[gnu::noinline]] void PeerLink::flush() {
   OutboundSession::flush(context_.now, [&](std::string_view frame) {
     return context_.wire->send_link(node_.key, frame);
   });

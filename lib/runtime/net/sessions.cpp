@@ -46,7 +46,8 @@ FrontSession& Sessions::open(std::uint32_t connection, bool delimited) {
   return *slot;
 }
 
-void Sessions::answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply) {
+[[gnu::noinline]] void Sessions::answer(std::uint64_t number, std::string_view opaque,
+                                        const ReplyView& reply) {
   FrontSession* session = find(number);
   if (session == nullptr) return context_.drop_reply("its caller has disconnected");
   --session->in_flight;
@@ -148,7 +149,7 @@ void Sessions::commit(FrontSession& session) {
   }
 }
 
-void Sessions::flush_session(FrontSession& session) {
+[[gnu::noinline]] void Sessions::flush_session(FrontSession& session) {
   if (session.batch_count > 0) {
     const bool taken =
         session.unsent.empty() &&
@@ -174,23 +175,23 @@ void Sessions::flush_session(FrontSession& session) {
   }
 }
 
-void Sessions::flush() {
-  std::vector<std::uint64_t> later;
+void Sessions::flush_dirty() {
+  std::size_t later = 0;
   next_send_ = kNever;
   for (std::size_t i = 0; i < dirty_.size(); ++i) {
-    const auto found = by_number_.find(dirty_[i]);
-    if (found == by_number_.end()) continue;
-    FrontSession& session = *found->second;
+    FrontSession* const found = find(dirty_[i]);
+    if (found == nullptr) continue;
+    FrontSession& session = *found;
     const bool renewed = renew_credit(session);
     flush_session(session);
     session.dirty = !renewed || !session.unsent.empty();
     if (!session.dirty) continue;
-    later.push_back(session.number);
+    dirty_[later++] = session.number;
     if (!session.unsent.empty() && context_.now - session.drained < kDraining) {
       next_send_ = context_.now + milliseconds(1);
     }
   }
-  dirty_ = std::move(later);
+  dirty_.resize(later);
   retry_ = dirty_.empty() ? kNever : context_.now + kRetry;
 }
 

@@ -192,7 +192,9 @@ class Sessions {
   void end_calls() { closed_ = true; }
   [[nodiscard]] bool calls_ended() const { return closed_; }
 
-  void flush();
+  void flush() {
+    if (!dirty_.empty() || retry_ != kNever) flush_dirty();
+  }
   [[nodiscard]] Time next_deadline() const { return std::min(retry_, table_due_); }
   // When to offer unsent frames to a socket that is draining.
   [[nodiscard]] Time next_send() const { return next_send_; }
@@ -201,6 +203,7 @@ class Sessions {
   bool excuse_long_asks(FrontSession& session);
   [[nodiscard]] bool any_flooded() const;
   bool renew_credit(FrontSession& session);
+  void flush_dirty();
   void flush_session(FrontSession& session);
 
   DataContext& context_;

@@ -468,7 +468,8 @@ void Regions::sweep_regions() {
   }
 }
 
-void Regions::note_ask(const Type& type, const wire::Message& message, std::uint64_t slot) {
+[[gnu::noinline]] void Regions::note_ask(const Type& type, const wire::Message& message,
+                                         std::uint64_t slot) {
   if ((message.flags & wire::kFlagFromEntity) == 0 || !type.info->hosted()) return;
   EntityKind& kind = entities_.table.kind(*type.info);
   if (kind.options().max_concurrency == 0) return;

@@ -92,8 +92,8 @@ std::uint64_t Router::submit_local_ask(wire::Message& message, Time deadline,
   return slot;
 }
 
-void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline,
-                       std::uint64_t client) {
+[[gnu::flatten]] void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline,
+                                        std::uint64_t client) {
   message.correlation = {{}, context_.self(), slot};
   Errc outcome = Errc::ok;
   if (message.type.starts_with('$')) {
@@ -110,10 +110,12 @@ void Router::route_ask(wire::Message& message, std::uint64_t slot, Time deadline
   } else {
     outcome = held_.wait_for_type(message, slot, deadline, client);
   }
-  if (outcome == Errc::ok) return;
-  if (auto refused = asks_.slots().close(slot)) {
-    asks_.fail(std::move(*refused), outcome, core::reason_of(outcome, message.type));
-  }
+  if (outcome != Errc::ok) fail_ask(slot, outcome, message.type);
+}
+
+[[gnu::noinline]] void Router::fail_ask(std::uint64_t slot, Errc code, std::string_view type) {
+  if (auto refused = asks_.slots().close(slot))
+    asks_.fail(std::move(*refused), code, core::reason_of(code, type));
 }
 
 // Sends now, or holds behind what is held already.
@@ -170,8 +172,9 @@ void Router::on_node_message(NodeKey from, const wire::Message& message) {
   regions_.arrive(*type, *id, from.value, message, deadline_of(message));
 }
 
-Router::Direct Router::submit_direct(std::uint64_t sender, wire::Message& message, Time deadline,
-                                     const ClientAsk& ask, wire::Moved* moved) {
+[[gnu::flatten]] Router::Direct Router::submit_direct(std::uint64_t sender, wire::Message& message,
+                                                      Time deadline, const ClientAsk& ask,
+                                                      wire::Moved* moved) {
   Type* type = shards_.find_type(message.type);
   // A client cannot have computed the shard of a custom partitioner.
   if (type == nullptr || type->info->partitioner != nullptr) return Direct::not_here;
@@ -419,7 +422,8 @@ Errc Router::submit_to_queue(wire::Message& message, std::uint64_t slot, Time de
   route_ask(message, slot, deadline, 0);
 }
 
-Errc Router::route_admin(const wire::Message& message, std::uint64_t slot, Time deadline) {
+[[gnu::noinline]] Errc Router::route_admin(const wire::Message& message, std::uint64_t slot,
+                                           Time deadline) {
   if (message.type == wire::kEnqueue) return queues_.take(message, slot);
   if (message.type == kDelayType || message.type == wire::kWatch) {
     asks_.slots().at(slot).origin.background = true;

@@ -101,6 +101,7 @@ class Router final : public LocalSender {
   void on_branch_fence_ok(Type& type, const wire::FenceOk& answer);
   void pass_client_fence(Shard& shard, const wire::Fence& fence);
   void on_client_fence_ok(const Shard& shard, const wire::FenceOk& answer);
+  void fail_ask(std::uint64_t slot, Errc code, std::string_view type);
   Errc route_admin(const wire::Message& message, std::uint64_t slot, Time deadline);
   void route_purge(wire::Message message, std::uint64_t slot, Time deadline);
   void on_admin(const wire::Message& message, NodeKey asker, std::uint64_t slot);

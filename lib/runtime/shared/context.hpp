@@ -305,7 +305,7 @@ struct DataContext {
     listener->log(LogLevel::warn, "delivery.tell_dropped",
                   "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
   }
-  [[gnu::cold]] void drop_reply(std::string_view why, std::uint64_t replies = 1) {
+  [[gnu::cold, gnu::noinline]] void drop_reply(std::string_view why, std::uint64_t replies = 1) {
     count(Count::late_answers, replies);
     listener->log(LogLevel::info, "delivery.reply_dropped", "reason=" + std::string(why));
   }
