@@ -1,12 +1,12 @@
-# The programs: shardbusd, shardbusctl, and what bin/quickstart drives. They see the public headers
-# only and link the shared library, as a user's program does.
+# The programs: shardbusd, shardbusctl, and what bin/quickstart drives. They use the public headers
+# and link the shared library, as a user's program does. Of lib they may include only os.
 
 # shardbus_tool_library(<target> <source> ...): part of the programs that tests can link, too.
 function(shardbus_tool_library target)
   add_library(${target} STATIC ${ARGN})
   shardbus_unity(${target})
   target_include_directories(${target} PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}
-                             ${PROJECT_SOURCE_DIR}/include)
+                             ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/lib)
   target_link_libraries(${target} PUBLIC shardbus_flags CLI11::CLI11 nlohmann_json::nlohmann_json)
 endfunction()
 
@@ -36,12 +36,14 @@ target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load sha
 
 # Code that runs once per message, in a broker or a benchmark, is fully optimised.
 shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp common/nearest.cpp
-                      common/process.cpp common/secrets.cpp common/tcp_traffic.cpp common/words.cpp)
+                      common/process.cpp common/secrets.cpp common/words.cpp
+                      $<TARGET_OBJECTS:shardbus_os>)
 shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
 shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/callback_sender.cpp
                       ctl/bench/entities.cpp ctl/bench/flow.cpp ctl/bench/ledger.cpp
                       ctl/bench/paced_sender.cpp ctl/bench/sender.cpp ctl/bench/durable/load.cpp
                       demo/ledger.cpp demo/readings.cpp demo/workload.cpp)
+target_link_libraries(shardbus_load PRIVATE shardbus_tools)
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
                       ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp
                       ctl/bench/hotkey/open_load.cpp ctl/bench/hotkey/rebuilds.cpp

@@ -1,7 +1,6 @@
 // The load of bin/quickstart: asks and tells through every broker, the kill of one of them, and
 // the proof that nothing was lost that could be kept. bin/quickstart starts what it needs.
 #include <poll.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -20,6 +19,7 @@
 #include "ctl/render.hpp"
 #include "demo/readings.hpp"
 #include "demo/workload.hpp"
+#include "os/process.hpp"
 
 namespace shardbus_demo {
 namespace {
@@ -138,7 +138,7 @@ void print_endings(const char* what, const std::map<std::string, Ending>& ending
 
 // Returns when the process is gone, whoever its parent is.
 void kill_and_wait(pid_t pid, Workload& workload) {
-  const auto handle = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
+  const int handle = shardbus::os::open_process(pid);
   if (handle < 0) throw std::system_error(errno, std::generic_category(), "pidfd_open");
   workload.kill_is_sent();
   ::kill(pid, SIGKILL);

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,11 +11,12 @@
 #include <cstring>
 #include <ctime>
 #include <filesystem>
-#include <fstream>
 #include <string_view>
 #include <system_error>
 #include <thread>
 #include <utility>
+
+#include "os/process.hpp"
 
 namespace shardbus_tools {
 namespace {
@@ -50,7 +50,7 @@ Process::Process(const std::vector<std::string>& arguments) {
   pid_ = ::fork();
   if (pid_ == 0) {
     // Only calls that are safe between fork and exec.
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    shardbus::os::die_with_parent();
     ::dup2(ends[1], STDOUT_FILENO);
     sigset_t none;
     sigemptyset(&none);
@@ -137,28 +137,10 @@ std::chrono::nanoseconds cpu_time(pid_t pid) {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
-namespace {
-
-// State 'T' of /proc/PID/task/TID/stat, which stands behind the name in brackets.
-bool all_threads_stopped(pid_t pid) {
-  std::error_code error;
-  const std::filesystem::path tasks = "/proc/" + std::to_string(pid) + "/task";
-  for (const auto& task : std::filesystem::directory_iterator(tasks, error)) {
-    std::ifstream file(task.path() / "stat");
-    std::string line;
-    std::getline(file, line);
-    const std::size_t name_end = line.rfind(')');
-    if (name_end == std::string::npos || line.compare(name_end, 3, ") T") != 0) return false;
-  }
-  return !error;
-}
-
-}  // namespace
-
 bool wait_stopped(pid_t pid, std::chrono::steady_clock::duration patience) {
   constexpr std::chrono::microseconds kBetweenLooks{100};
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  while (!all_threads_stopped(pid)) {
+  while (!shardbus::os::all_threads_stopped(pid)) {
     if (std::chrono::steady_clock::now() >= deadline) return false;
     std::this_thread::sleep_for(kBetweenLooks);
   }
@@ -166,15 +148,11 @@ bool wait_stopped(pid_t pid, std::chrono::steady_clock::duration patience) {
 }
 
 std::uint64_t resident_bytes(pid_t pid) {
-  const std::string process = pid == 0 ? "self" : std::to_string(pid);
-  std::ifstream file("/proc/" + process + "/statm");
-  std::uint64_t all = 0, resident = 0;
-  file >> all >> resident;
-  return resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  return shardbus::os::resident_bytes(pid).value_or(0);
 }
 
 std::string beside_this_program(const std::string& name) {
-  return std::filesystem::read_symlink("/proc/self/exe").parent_path() / name;
+  return shardbus::os::this_program().parent_path() / name;
 }
 
 }  // namespace shardbus_tools

@@ -1,7 +1,6 @@
 #include "ctl/key_files.hpp"
 
 #include <fcntl.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -11,6 +10,7 @@
 
 #include "ctl/id_text.hpp"
 #include "ctl/session.hpp"
+#include "os/random.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -68,7 +68,7 @@ class NewFiles {
 
 std::string random_token() {
   std::string bytes(32, '\0');
-  if (::getrandom(bytes.data(), bytes.size(), 0) != std::ssize(bytes))
+  if (shardbus::os::read_random(bytes.data(), bytes.size()) != std::ssize(bytes))
     fail(Exit::failed, "the system has no random bytes: " + std::generic_category().message(errno));
   return hex_of(bytes);
 }

@@ -3,19 +3,15 @@
 // At a Unix socket libzmq 4.3.4 ends the process when it has no descriptor or memory left, but
 // waits when the machine has no descriptor left (ipc_listener.cpp). So that is all it ever hears
 // here.
-#include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <mutex>
 
-namespace {
+#include "os/descriptors.hpp"
 
-int system_accept(int listener, sockaddr* address, socklen_t* size, int flags) {
-  return static_cast<int>(::syscall(SYS_accept4, listener, address, size, flags));
-}
+namespace {
 
 // A connection that cannot be accepted keeps its listener readable, and libzmq would spin. One
 // descriptor is kept in reserve to accept and close such connections.
@@ -23,7 +19,7 @@ class SpareDescriptor {
  public:
   void reserve() {
     const std::lock_guard lock(mutex_);
-    if (descriptor_ < 0) descriptor_ = ::eventfd(0, EFD_CLOEXEC);
+    if (descriptor_ < 0) descriptor_ = shardbus::os::open_placeholder();
   }
 
   // False: there is no spare, or another thread took its place.
@@ -31,9 +27,9 @@ class SpareDescriptor {
     const std::lock_guard lock(mutex_);
     if (descriptor_ < 0) return false;
     ::close(descriptor_);
-    const int refused = system_accept(listener, nullptr, nullptr, SOCK_CLOEXEC);
+    const int refused = shardbus::os::system_accept(listener, nullptr, nullptr, SOCK_CLOEXEC);
     if (refused >= 0) ::close(refused);
-    descriptor_ = ::eventfd(0, EFD_CLOEXEC);
+    descriptor_ = shardbus::os::open_placeholder();
     return refused >= 0;
   }
 
@@ -48,7 +44,7 @@ extern "C" __attribute__((visibility("default"))) int accept4(int listener, sock
                                                               socklen_t* size, int flags) {
   static SpareDescriptor spare;
   spare.reserve();
-  const int accepted = system_accept(listener, address, size, flags);
+  const int accepted = shardbus::os::system_accept(listener, address, size, flags);
   const bool exhausted = errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS;
   if (accepted >= 0 || !exhausted) return accepted;
   if (!spare.refuse_connection(listener)) ::usleep(2000);

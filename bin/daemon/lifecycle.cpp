@@ -6,8 +6,6 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
-#include <fstream>
 #include <future>
 #include <memory>
 #include <optional>
@@ -23,6 +21,7 @@
 #include "daemon/resources.hpp"
 #include "daemon/service_manager.hpp"
 #include "daemon/signals.hpp"
+#include "os/threads.hpp"
 
 namespace shardbusd {
 namespace {
@@ -182,14 +181,9 @@ Exit run(Config& config) {
 }
 
 void exit_if_dialing(int code) {
-  std::error_code no_proc;
-  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", no_proc)) {
-    std::string name;
-    std::ifstream(thread.path() / "comm") >> name;
-    if (name != "sb-store-dial") continue;
-    (void)std::fflush(nullptr);
-    std::_Exit(code);
-  }
+  if (shardbus::os::thread_named("sb-store-dial") == 0) return;
+  (void)std::fflush(nullptr);
+  std::_Exit(code);
 }
 
 }  // namespace shardbusd

@@ -17,6 +17,7 @@
 #include <nlohmann/json.hpp>
 
 #include "common/controls.hpp"
+#include "os/descriptors.hpp"
 
 namespace shardbusd {
 namespace {
@@ -45,7 +46,8 @@ bool takes_more(int fd) {
 int log_descriptor() {
   struct stat info {};
   if (::fstat(STDERR_FILENO, &info) != 0 || !S_ISFIFO(info.st_mode)) return STDERR_FILENO;
-  const int own = ::open("/proc/self/fd/2", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+  const std::string path = shardbus::os::path_of_descriptor(STDERR_FILENO);
+  const int own = ::open(path.c_str(), O_WRONLY | O_NONBLOCK | O_CLOEXEC);
   return own < 0 ? STDERR_FILENO : own;
 }
 

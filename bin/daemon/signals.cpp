@@ -1,15 +1,15 @@
 #include "daemon/signals.hpp"
 
 #include <poll.h>
-#include <sys/eventfd.h>
-#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include <array>
 #include <cerrno>
 #include <csignal>
-#include <cstdint>
 #include <system_error>
+#include <utility>
+
+#include "os/signals.hpp"
 
 namespace shardbusd {
 namespace {
@@ -21,16 +21,16 @@ int checked(int result, const char* what) {
 
 }  // namespace
 
-Background::Background(std::function<void()> work)
-    : done_(checked(::eventfd(0, EFD_CLOEXEC), "eventfd")), thread_([this, work = std::move(work)] {
-        work();
-        const std::uint64_t one = 1;
-        [[maybe_unused]] const ssize_t written = ::write(done_, &one, sizeof one);
-      }) {}
+Background::Background(std::function<void()> work) {
+  checked(done_.descriptor(), "eventfd");
+  thread_ = std::thread([this, work = std::move(work)] {
+    work();
+    done_.signal();
+  });
+}
 
 Background::~Background() {
   thread_.join();
-  ::close(done_);
 }
 
 Signals::Signals() {
@@ -40,7 +40,7 @@ Signals::Signals() {
   sigaddset(&set, SIGINT);
   checked(-::pthread_sigmask(SIG_BLOCK, &set, nullptr), "pthread_sigmask");
   (void)std::signal(SIGPIPE, SIG_IGN);  // Cannot fail for SIGPIPE.
-  descriptor_ = checked(::signalfd(-1, &set, SFD_CLOEXEC), "signalfd");
+  descriptor_ = checked(shardbus::os::open_signals(set), "signalfd");
 }
 
 Signals::~Signals() {
@@ -54,9 +54,7 @@ int Signals::wait(const Background* work) {
   }
   // The work first: a signal that came together with its end is for what follows.
   if ((ready[1].revents & POLLIN) != 0) return 0;
-  signalfd_siginfo info{};
-  if (::read(descriptor_, &info, sizeof info) != sizeof info) return SIGTERM;
-  return static_cast<int>(info.ssi_signo);
+  return shardbus::os::read_signal(descriptor_).value_or(SIGTERM);
 }
 
 }  // namespace shardbusd

@@ -4,6 +4,8 @@
 #include <functional>
 #include <thread>
 
+#include "os/wakeup.hpp"
+
 namespace shardbusd {
 
 // A piece of work on a thread of its own. The destructor waits for its end.
@@ -14,10 +16,10 @@ class Background {
   Background(const Background&) = delete;
   Background& operator=(const Background&) = delete;
   // Becomes readable when the work has ended.
-  [[nodiscard]] int descriptor() const { return done_; }
+  [[nodiscard]] int descriptor() const { return done_.descriptor(); }
 
  private:
-  int done_ = -1;
+  shardbus::os::Wakeup done_;
   std::thread thread_;
 };
 

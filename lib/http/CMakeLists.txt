@@ -34,10 +34,11 @@ shardbus_precompile(shardbus_gateway optimised)
 # The sources of other folders are those that libshardbus does not export.
 add_library(shardbus_http SHARED application_data.cpp collector.cpp console_api.cpp endpoint.cpp
             health.cpp metrics.cpp metrics_page.cpp node_queries.cpp otlp_encoding.cpp
-            otlp_exporter.cpp preview.cpp server/listener.cpp server/tcp_state.cpp server/tls.cpp
+            otlp_exporter.cpp preview.cpp server/listener.cpp server/tls.cpp
             token.cpp worker_metrics.cpp ../security/files.cpp ../security/key_text.cpp
             ../transport/endpoint.cpp ../transport/ip_address.cpp ${console_source}
-            $<TARGET_OBJECTS:shardbus_gateway> $<TARGET_OBJECTS:shardbus_access_file>)
+            $<TARGET_OBJECTS:shardbus_gateway> $<TARGET_OBJECTS:shardbus_access_file>
+            $<TARGET_OBJECTS:shardbus_os>)
 add_library(shardbus::http ALIAS shardbus_http)
 shardbus_compile_quickly(shardbus_http)
 target_link_libraries(shardbus_http PUBLIC shardbus)

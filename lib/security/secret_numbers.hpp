@@ -1,11 +1,12 @@
 // Numbers that cannot be guessed from earlier ones, from the kernel. For one thread at a time.
 #pragma once
 
-#include <sys/random.h>
 #include <array>
 #include <cerrno>
 #include <cstdint>
 #include <system_error>
+
+#include "os/random.hpp"
 
 namespace shardbus::security {
 
@@ -14,7 +15,7 @@ class SecretNumbers {
   // Throws std::system_error on a kernel without getrandom.
   std::uint64_t operator()() {
     while (left_ == 0) {
-      const ssize_t bytes = getrandom(numbers_.data(), sizeof numbers_, 0);
+      const ssize_t bytes = os::read_random(numbers_.data(), sizeof numbers_);
       if (bytes < 0 && errno != EINTR)
         throw std::system_error(errno, std::generic_category(), "getrandom");
       left_ = bytes < 0 ? 0 : static_cast<std::size_t>(bytes) / sizeof(std::uint64_t);

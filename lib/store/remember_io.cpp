@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "os/descriptors.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::remember_files {
@@ -122,7 +123,7 @@ void File::truncate(std::size_t size) const {
 }
 
 void File::start_sync() const {
-  ::sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WRITE);
+  os::start_writeback(fd_);
 }
 
 void File::sync() const {

@@ -1,40 +1,15 @@
 #include "transport/context.hpp"
 
-#include <dirent.h>
-#include <algorithm>
 #include <cerrno>
-#include <cstdlib>
-#include <fstream>
-#include <functional>
-#include <vector>
+#include <cstdint>
+#include <string>
+
+#include "os/threads.hpp"
 
 namespace shardbus::transport {
 namespace {
 
 constexpr int kZeroCopyReceive = 10;  // draft number; honoured by 4.3.4 (zeromq finding 10)
-
-// Ids of this process's threads, newest first.
-std::vector<int> thread_ids() {
-  std::vector<int> ids;
-  DIR* folder = opendir("/proc/self/task");
-  if (folder == nullptr) return ids;
-  while (const dirent* entry = readdir(folder)) {
-    if (entry->d_name[0] != '.') ids.push_back(std::atoi(entry->d_name));
-  }
-  closedir(folder);
-  std::sort(ids.begin(), ids.end(), std::greater<>());
-  return ids;
-}
-
-// Id of the newest thread of this process with that name; 0: there is none.
-int thread_named(const std::string& wanted) {
-  for (const int id : thread_ids()) {
-    std::ifstream name_file("/proc/self/task/" + std::to_string(id) + "/comm");
-    std::string name;
-    if (std::getline(name_file, name) && name == wanted) return id;
-  }
-  return 0;
-}
 
 // The kernel keeps 15 characters of a thread's name: four are left for this.
 int number_of(const void* context) {
@@ -68,7 +43,7 @@ int ZmqContext::data_thread() {
   } catch (const zmq::error_t&) {
     return 0;
   }
-  return thread_named(std::to_string(number_) + "/ZMQbg/IO/0");
+  return os::thread_named(std::to_string(number_) + "/ZMQbg/IO/0");
 }
 
 }  // namespace shardbus::transport

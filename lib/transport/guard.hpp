@@ -15,10 +15,10 @@
 #include <thread>
 
 #include "base/time.hpp"
+#include "os/wakeup.hpp"
 #include "shardbus/options.hpp"
 #include "transport/monitor.hpp"
 #include "transport/newcomers.hpp"
-#include "transport/wakeup.hpp"
 
 namespace shardbus::transport {
 
@@ -86,7 +86,7 @@ class Guard {
   std::map<std::string, std::uint64_t, std::less<>> silent_;
   Counters counters_;
 
-  Wakeup wakeup_;
+  os::Wakeup wakeup_;
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 };

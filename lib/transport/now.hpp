@@ -1,18 +1,14 @@
 // The one place that reads the clock of nodes and clients.
 #pragma once
 
-#include <ctime>
-
 #include "base/time.hpp"
+#include "os/clock.hpp"
 
 namespace shardbus::transport {
 
-// CLOCK_BOOTTIME, as CLOCK_MONOTONIC stands still while the machine is suspended; both cost the
-// same.
+// It includes the time for which the machine was suspended.
 inline Time now() {
-  timespec read{};
-  clock_gettime(CLOCK_BOOTTIME, &read);
-  return Time{std::chrono::seconds(read.tv_sec) + std::chrono::nanoseconds(read.tv_nsec)};
+  return Time{os::time_since_boot()};
 }
 
 }  // namespace shardbus::transport

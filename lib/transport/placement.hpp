@@ -6,10 +6,10 @@
 // mask if the main thread is pinned.
 #pragma once
 
-#include <sched.h>
 #include <atomic>
 #include <string>
 
+#include "os/cores.hpp"
 #include "transport/follow_policy.hpp"
 
 namespace shardbus::transport {
@@ -29,7 +29,7 @@ class Follower {
 
  private:
   int thread_;
-  cpu_set_t first_mask_{};
+  os::CoreSet first_mask_;
   FollowPolicy policy_;
   int core_ = FollowPolicy::kAnyCore;
   bool active_ = false;

@@ -9,9 +9,12 @@
 #include <chrono>
 #include <vector>
 
-#include "transport/wakeup.hpp"
+#include "os/poller.hpp"
+#include "os/wakeup.hpp"
 
 namespace shardbus::transport {
+
+using os::Wakeup;
 
 // What a poll found. Sockets that it does not name are left alone: to ask one whether it has
 // something costs two calls of the kernel.
@@ -37,9 +40,6 @@ struct ReadOutcome {
 class PollSet {
  public:
   PollSet();
-  ~PollSet();
-  PollSet(const PollSet&) = delete;
-  PollSet& operator=(const PollSet&) = delete;
 
   void watch(int descriptor) const;
   void unwatch(int descriptor) const;
@@ -57,8 +57,8 @@ class PollSet {
 
  private:
   Wakeup wakeup_;
-  int all_;   // every descriptor, and the wake-up
-  int home_;  // all_, unless lent
+  os::Poller all_;   // every descriptor, and the wake-up
+  os::Poller home_;  // all_, unless lent
 };
 
 }  // namespace shardbus::transport

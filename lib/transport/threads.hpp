@@ -7,6 +7,8 @@
 #include <thread>
 #include <utility>
 
+#include "os/threads.hpp"
+
 namespace shardbus::transport {
 
 // Throws std::system_error if the process can have no more threads.
@@ -23,7 +25,7 @@ std::thread start_thread(const char* name, F run) {
     sigdelset(&all, fault);
   pthread_sigmask(SIG_SETMASK, &all, &before.mask);
   return std::thread([name, run = std::move(run)]() mutable {
-    pthread_setname_np(pthread_self(), name);
+    os::name_this_thread(name);
     run();
   });
 }

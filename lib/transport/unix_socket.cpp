@@ -1,11 +1,10 @@
 #include "transport/unix_socket.hpp"
 
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
-#include <cstddef>
-#include <cstring>
+#include <optional>
 
+#include "os/unix_socket.hpp"
 #include "transport/endpoint.hpp"
 #include "transport/ip_address.hpp"
 
@@ -46,16 +45,9 @@ constexpr uid_t kNobody = 65534;
 
 // Whether a process of this user, or of root, listens at the name.
 bool listens(const std::string& name) {
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  std::memcpy(address.sun_path + 1, name.data(), name.size());  // behind a 0: an abstract name
-  const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + name.size());
   const Descriptor probe(AF_UNIX, SOCK_STREAM);
-  if (connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), size) != 0) return false;
-  ucred peer{};
-  socklen_t peer_size = sizeof peer;
-  return getsockopt(probe.get(), SOL_SOCKET, SO_PEERCRED, &peer, &peer_size) == 0 &&
-         (peer.uid == 0 || (peer.uid == geteuid() && peer.uid != kNobody));
+  const std::optional<uid_t> user = os::user_listening_at(probe.get(), name);
+  return user && (*user == 0 || (*user == geteuid() && *user != kNobody));
 }
 
 }  // namespace

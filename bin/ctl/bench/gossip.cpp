@@ -4,15 +4,15 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "common/tcp_traffic.hpp"
 #include "ctl/bench/bench.hpp"
 #include "ctl/bench/driver.hpp"
 #include "ctl/bench/progress.hpp"
+#include "os/tcp_traffic.hpp"
 
 namespace shardbusctl::bench {
 namespace {
 
-using shardbus_tools::TcpTraffic;
+using shardbus::os::TcpTraffic;
 
 // The gossip of all nodes of a cluster on this machine.
 class Gossip {
@@ -45,7 +45,7 @@ class Gossip {
  private:
   [[nodiscard]] TcpTraffic published() const {
     TcpTraffic sum;
-    const auto all = shardbus_tools::sent_by_port();
+    const auto all = shardbus::os::sent_by_port();
     for (const std::uint16_t port : ports_) {
       const auto found = all.find(port);
       if (found == all.end()) fail(Exit::not_met, "nobody listens to the gossip of a node");

@@ -1,11 +1,10 @@
-#include <sys/prctl.h>
-
 #include <algorithm>
 #include <cmath>
 #include <thread>
 #include <utility>
 
 #include "ctl/bench/sender.hpp"
+#include "os/threads.hpp"
 
 namespace shardbusctl::bench {
 namespace {
@@ -33,7 +32,7 @@ class PacedSender final : public Sender {
   }
 
   void run(std::uint64_t count) {
-    if (pace_.rate < kEachAlone) ::prctl(PR_SET_TIMERSLACK, 1000UL);
+    if (pace_.rate < kEachAlone) shardbus::os::sharpen_timers();
     const auto start = steady_clock::now();
     const auto over = start + std::chrono::nanoseconds(
                                   std::llround(static_cast<double>(count) * 1e9 / pace_.rate));

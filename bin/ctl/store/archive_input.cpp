@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "ctl/store/open_file.hpp"
+#include "os/descriptors.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -32,7 +33,7 @@ shardbus::Result<shardbus::BackupInfo> with_archive(const std::string& name,
                                                     const ReadArchive& read) {
   if (name != "-") return read(name);
   const OpenFile copy = copy_of_stdin();
-  const std::string path = "/proc/self/fd/" + std::to_string(::fileno(copy.get()));
+  const std::string path = shardbus::os::path_of_descriptor(::fileno(copy.get()));
   auto info = read(path);
   if (info || !info.error().text().starts_with(path)) return info;
   return shardbus::Status(info.error().code(), "stdin" + info.error().text().substr(path.size()));

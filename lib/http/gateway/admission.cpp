@@ -2,11 +2,10 @@
 
 #include <gnutls/crypto.h>
 
-#include <fstream>
-
 #include "http/gateway/json.hpp"
 #include "http/gateway/problem.hpp"
 #include "http/text.hpp"
+#include "os/process.hpp"
 #include "security/access_file.hpp"
 #include "security/files.hpp"
 #include "transport/endpoint.hpp"
@@ -36,12 +35,6 @@ std::string cookie_token(const Exchange& exchange) {
 access::Rights anonymous_rights() {
   const access::Names all{std::string(access::kAny)};
   return {.name = "(anonymous)", .call = {{std::string(access::kAny), all}}, .query = all};
-}
-
-std::uint64_t resident_bytes() {
-  std::uint64_t mapped = 0, resident = 0;
-  std::ifstream("/proc/self/statm") >> mapped >> resident;
-  return resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
 }  // namespace
@@ -160,7 +153,7 @@ bool Admission::still_allows(const Caller& caller, const std::string& type,
 bool Admission::check_load(Exchange& exchange, const access::Rights& rights) {
   if (options_.max_memory_bytes != 0 && transport::now() >= next_memory_check_) {
     next_memory_check_ = transport::now() + milliseconds(100);
-    memory_is_short_ = resident_bytes() > options_.max_memory_bytes;
+    memory_is_short_ = os::resident_bytes().value_or(0) > options_.max_memory_bytes;
   }
   if (memory_is_short_) {
     exchange.respond(problem({Errc::overloaded, "the node is above max_memory_bytes"}));

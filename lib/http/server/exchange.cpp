@@ -2,13 +2,13 @@
 
 #include <gnutls/gnutls.h>
 #include <microhttpd.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include <charconv>
 
 #include "http/server/server.hpp"
 #include "http/text.hpp"
+#include "os/tcp_state.hpp"
 #include "transport/endpoint.hpp"
 #include "transport/ip_address.hpp"
 
@@ -202,8 +202,7 @@ void Exchange::interrupt(const Response& response) {
 
 void Exchange::stream_from(std::shared_ptr<EventSource> source) {
   // Otherwise the kernel would queue megabytes of outdated values for a slow client.
-  const int unsent_max = 16 << 10;
-  ::setsockopt(connection_.socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, sizeof unsent_max);
+  os::limit_unsent_bytes(connection_.socket, 16 << 10);
   server_.notice_hangup(connection_);
   connection_.owed_response = false;
   source_ = std::move(source);

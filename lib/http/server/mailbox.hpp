@@ -1,12 +1,11 @@
 // Hands work from any thread to the thread of a server. It may outlive the server.
 #pragma once
 
-#include <sys/eventfd.h>
-
 #include <mutex>
+#include <utility>
 #include <vector>
 
-#include "http/server/listener.hpp"
+#include "os/wakeup.hpp"
 #include "shardbus/function.hpp"
 
 namespace shardbus::http {
@@ -23,11 +22,10 @@ class Mailbox {
     waiting_.push_back(std::move(work));
     const bool first = waiting_.size() == 1;
     lock.unlock();
-    if (first) ::eventfd_write(wakeup_.get(), 1);
+    if (first) wakeup_.signal();
   }
   std::vector<Work> take() {
-    eventfd_t wakes = 0;
-    ::eventfd_read(wakeup_.get(), &wakes);
+    wakeup_.clear();
     const std::lock_guard lock(mutex_);
     return std::exchange(waiting_, {});
   }
@@ -38,10 +36,10 @@ class Mailbox {
     dropped.swap(waiting_);
   }
   // Readable while work waits.
-  [[nodiscard]] int descriptor() const { return wakeup_.get(); }
+  [[nodiscard]] int descriptor() const { return wakeup_.descriptor(); }
 
  private:
-  Descriptor wakeup_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  os::Wakeup wakeup_;
   std::mutex mutex_;
   std::vector<Work> waiting_;
   bool closed_ = false;

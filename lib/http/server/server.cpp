@@ -3,14 +3,14 @@
 #include <fcntl.h>
 #include <gnutls/abstract.h>
 #include <microhttpd.h>
-#include <sys/epoll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <system_error>
 
-#include "http/server/tcp_state.hpp"
+#include "os/tcp_state.hpp"
 #include "transport/ip_address.hpp"
 #include "transport/threads.hpp"
 
@@ -93,8 +93,7 @@ struct Server::Callbacks {
 Server::Server(ServerOptions options)
     : options_(std::move(options)),
       tls_(options_.tls),
-      budget_(std::make_shared<Budget>(options_.buffered_bytes)),
-      events_(::epoll_create1(EPOLL_CLOEXEC)) {}
+      budget_(std::make_shared<Budget>(options_.buffered_bytes)) {}
 
 Server::~Server() {
   if (thread_.joinable()) {
@@ -128,10 +127,10 @@ Status Server::start(Listener listener) {
       MHD_OPTION_END);
   // clang-format on
   if (daemon_ == nullptr ||
-      !subscribe(MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, EPOLLIN,
-                 nullptr) ||
-      !subscribe(mailbox_->descriptor(), EPOLLIN, mailbox_.get()) ||
-      !subscribe(listener_.socket.get(), EPOLLIN, &listener_))
+      !events_.add(MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+                   os::Interest::input, nullptr) ||
+      !events_.add(mailbox_->descriptor(), os::Interest::input, mailbox_.get()) ||
+      !events_.add(listener_.socket.get(), os::Interest::input, &listener_))
     return {Errc::exhausted, "the HTTP server lacks descriptors or memory; raise ulimit -n"};
   try {
     thread_ = transport::start_thread(options_.thread_name, [this] { run(); });
@@ -159,17 +158,8 @@ void Server::count_cut(Connection& connection) {
   if (close_.begun() && std::exchange(connection.owed_response, false)) ++cut_requests_;
 }
 
-bool Server::subscribe(int descriptor, std::uint32_t events, void* tag) {
-  epoll_event event{events, {tag}};
-  return ::epoll_ctl(events_.get(), EPOLL_CTL_ADD, descriptor, &event) == 0;
-}
-
-void Server::unsubscribe(int descriptor) {
-  ::epoll_ctl(events_.get(), EPOLL_CTL_DEL, descriptor, nullptr);
-}
-
 void Server::notice_hangup(Connection& connection) {
-  subscribe(connection.socket, EPOLLRDHUP | EPOLLONESHOT, &connection);
+  events_.add(connection.socket, os::Interest::hangup, &connection);
 }
 
 void Server::run() {
@@ -183,7 +173,7 @@ void Server::run() {
   // libmicrohttpd aborts if it is stopped with a suspended connection.
   for (Connection& one : connections_) {
     // There is no exchange until the request line is complete.
-    const bool arriving = !one.exchange && !one.credentials && client_sent_last(one.socket);
+    const bool arriving = !one.exchange && !one.credentials && os::client_sent_last(one.socket);
     one.owed_response |= arriving;
     if (!one.cut && (one.exchange || arriving)) count_cut(one);
     cut(one);
@@ -205,12 +195,12 @@ void Server::run_once() {
   int wait_ms = quiet ? -1 : static_cast<int>(kCheckInterval.count());
   if (close_.begun()) wait_ms = static_cast<int>(kCloseCheckInterval.count());
   if (has_ready_io()) wait_ms = 0;
-  std::array<epoll_event, 128> ready;
-  const int count = ::epoll_wait(events_.get(), ready.data(), ready.size(), wait_ms);
+  os::Events<128> ready;
+  const int count = events_.wait(ready, wait_ms);
   now_ = Clock::now();
   bool newcomers = false;
   for (int i = 0; i < count; ++i) {
-    void* const tag = ready[i].data.ptr;
+    void* const tag = ready.tag(i);
     if (tag == mailbox_.get()) {
       run_posted();
     } else if (tag == &listener_) {
@@ -243,7 +233,7 @@ void Server::accept_some() {
     if (socket < 0) {
       // Without room or a free descriptor, the listener would stay readable.
       accepting_ = !full && (errno == EAGAIN || errno == ECONNABORTED);
-      if (!accepting_) unsubscribe(listener_.socket.get());
+      if (!accepting_) events_.remove(listener_.socket.get());
       return;
     }
     MHD_add_connection(daemon_, socket, peer.get(), peer.size);
@@ -297,13 +287,13 @@ void Server::on_close(Connection& connection) {
   const int socket = connection.socket;
   const bool was_cut = connection.cut;
   if (!was_cut && !connection.surplus) --admitted_;
-  unsubscribe(socket);
+  events_.remove(socket);
   if (!was_cut && connection.owed_response) close_.await_delivery(socket);
   connections_.erase(connection.position);
   if (was_cut || closing_.size() >= kSpareConnections || !discard_input(socket)) return;
   ::shutdown(socket, SHUT_WR);
   closing_.push_back({Descriptor(::fcntl(socket, F_DUPFD_CLOEXEC, 0)), now_ + kPartingTime});
-  subscribe(closing_.back().socket.get(), EPOLLIN, &closing_);
+  events_.add(closing_.back().socket.get(), os::Interest::input, &closing_);
 }
 
 void Server::cut(Connection& connection) {
@@ -316,7 +306,7 @@ void Server::cut(Connection& connection) {
 void Server::drain_closing() {
   closing_.remove_if([this](const Closing& one) {
     if (now_ < one.deadline && discard_input(one.socket.get())) return false;
-    unsubscribe(one.socket.get());
+    events_.remove(one.socket.get());
     return true;
   });
 }
@@ -328,11 +318,11 @@ void Server::check_deadlines() {
   }
   drain_closing();
   if (!accepting_ && is_listening())
-    accepting_ = subscribe(listener_.socket.get(), EPOLLIN, &listener_);
+    accepting_ = events_.add(listener_.socket.get(), os::Interest::input, &listener_);
 }
 
 void Server::close_listener() {
-  unsubscribe(listener_.socket.get());
+  events_.remove(listener_.socket.get());
   listener_.socket = Descriptor();
 }
 

@@ -9,8 +9,10 @@
 #include <thread>
 
 #include "http/server/exchange.hpp"
+#include "http/server/listener.hpp"
 #include "http/server/mailbox.hpp"
 #include "http/server/tls.hpp"
+#include "os/poller.hpp"
 
 struct MHD_Daemon;
 #include "http/server/graceful_close.hpp"
@@ -91,8 +93,6 @@ class Server {
   // libmicrohttpd does not watch the socket of a suspended connection.
   void notice_hangup(Connection& connection);
 
-  bool subscribe(int descriptor, std::uint32_t events, void* tag);
-  void unsubscribe(int descriptor);
   void run();
   void run_once();
   [[nodiscard]] bool has_ready_io() const;
@@ -113,7 +113,7 @@ class Server {
   const std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
   const std::shared_ptr<Budget> budget_;
   Listener listener_;
-  Descriptor events_;
+  os::Poller events_;
   MHD_Daemon* daemon_ = nullptr;
   std::list<Connection> connections_;  // by `idle_since`
   std::list<Closing> closing_;

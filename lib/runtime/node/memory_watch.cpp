@@ -1,39 +1,23 @@
 #include "runtime/node/memory_watch.hpp"
 
-#include <malloc.h>
-#include <unistd.h>
 #include <algorithm>
-#include <fstream>
 #include <optional>
 
+#include "os/process.hpp"
 #include "transport/now.hpp"
 
 namespace shardbus::runtime {
-namespace {
-
-// Nothing if the process has no descriptor left.
-std::optional<std::uint64_t> resident_bytes() {
-  std::ifstream statm("/proc/self/statm");
-  std::uint64_t mapped = 0;
-  std::uint64_t pages = 0;
-  if (!(statm >> mapped >> pages)) return std::nullopt;
-  return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-}
-
-}  // namespace
 
 bool MemoryWatch::poll(Time now) {
   if (limit_ == 0 || now < next_look_) return false;
   next_look_ = now + milliseconds(20);
-#ifdef __GLIBC__
   // Freed memory stays resident until then, and would keep the node at its limit for ever. This
   // thread also sends the heartbeats, so trimming gets a small share of its time.
   if (use_ == MemoryUse::critical && now >= next_trim_) {
-    malloc_trim(0);
+    os::trim_heap();
     next_trim_ = now + std::max<Duration>(milliseconds(250), 20 * (transport::now() - now));
   }
-#endif
-  const std::optional<std::uint64_t> used = resident_bytes();
+  const std::optional<std::uint64_t> used = os::resident_bytes();
   if (!used) return false;
   if (*used > limit_ / 10 * 9) {
     use_ = MemoryUse::critical;

@@ -1,9 +1,9 @@
 #include "store/databases/surveyor.hpp"
 
 #include "base/hash.hpp"
+#include "os/wakeup.hpp"
 #include "store/databases/fleet.hpp"
 #include "store/databases/routed.hpp"
-#include "transport/wakeup.hpp"
 
 namespace shardbus::store::databases {
 namespace {
@@ -92,7 +92,7 @@ class ServerSurveyor final : public Surveyor {
   }
 
   DriverOptions options_;
-  transport::Wakeup stopped_;
+  os::Wakeup stopped_;
   std::stop_callback<std::function<void()>> on_stop_{options_.stop, [this] { stopped_.signal(); }};
   std::unique_ptr<DatabaseAdmin> admin_;
   std::unique_ptr<Fleet> fleet_;

@@ -1,9 +1,9 @@
 
+#include "os/wakeup.hpp"
 #include "store/pooled_store.hpp"
 #include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
 #include "store/postgresql/server_session.hpp"
-#include "transport/wakeup.hpp"
 
 namespace shardbus::store::postgresql {
 namespace {
@@ -140,7 +140,7 @@ class ServerSource final : public SessionSource {
   DriverOptions options_;
   LogSink log_;
   std::shared_ptr<History> history_;
-  transport::Wakeup stop_;
+  os::Wakeup stop_;
   Hosts hosts_{options_, stop_.descriptor()};
   std::atomic<bool> refusing_{true};  // At first, the caller reports a refusal.
   std::string identity_;

@@ -21,12 +21,12 @@
 #include "common/histogram.hpp"
 #include "common/nearest.hpp"
 #include "common/process.hpp"
-#include "common/tcp_traffic.hpp"
 #include "ctl/bench/entities.hpp"
 #include "ctl/bench/ledger.hpp"
 #include "ctl/exit_codes.hpp"
 #include "ctl/render.hpp"
 #include "demo/ledger.hpp"
+#include "os/tcp_traffic.hpp"
 
 namespace tools_test {
 namespace {
@@ -243,14 +243,14 @@ struct Connection {
 
 TEST(TcpTraffic, CountsWhatEachPortSent) {
   const Connection connection;
-  const auto before = shardbus_tools::sent_by_port()[connection.port];
+  const auto before = shardbus::os::sent_by_port()[connection.port];
   const std::string data(1000, 'x');
   std::string got(data.size(), '\0');
   for (int i = 0; i < 3; ++i) {
     ASSERT_EQ(::send(connection.here, data.data(), data.size(), 0), 1000);
     ASSERT_EQ(::recv(connection.there, got.data(), got.size(), MSG_WAITALL), 1000);
   }
-  const auto after = shardbus_tools::sent_by_port()[connection.port];
+  const auto after = shardbus::os::sent_by_port()[connection.port];
   EXPECT_EQ(after.packets - before.packets, 3U);
   EXPECT_GE(after.bytes - before.bytes, 1000U) << "the last ones may not be confirmed yet";
   EXPECT_LE(after.bytes - before.bytes, 3001U);

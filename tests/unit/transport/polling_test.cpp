@@ -40,7 +40,7 @@ class Signals final : public PassHooks {
   bool input_left() override { return false; }
   Time next_deadline() override { return kNever; }
 
-  Wakeup input;
+  os::Wakeup input;
   // Within passes:
   std::vector<Waiting*> waiting;
   std::vector<std::thread::id> read_on;

@@ -1,9 +1,8 @@
-#include "http/server/tcp_state.hpp"
+#include "os/tcp_state.hpp"
 
 #include <linux/sockios.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -12,7 +11,7 @@
 #include <fstream>
 #include <string>
 
-namespace shardbus::http {
+namespace shardbus::os {
 
 namespace {
 
@@ -27,6 +26,10 @@ tcp_info tcp_info_of(int socket) {
 }
 
 }  // namespace
+
+void limit_unsent_bytes(int socket, int bytes) {
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
 
 bool refuse_new_connections(int listener) {
   constexpr int kBindToInterface = 62;  // SO_BINDTOIFINDEX, which older headers lack
@@ -49,11 +52,6 @@ bool has_open_handshakes(int listener) {
   return false;
 }
 
-bool is_readable(int socket) {
-  pollfd polled{socket, POLLIN, 0};
-  return ::poll(&polled, 1, 0) > 0;
-}
-
 bool client_sent_last(int socket) {
   const tcp_info info = tcp_info_of(socket);
   if (info.tcpi_bytes_acked == 0 && info.tcpi_unacked == 0) return info.tcpi_bytes_received > 0;
@@ -66,4 +64,4 @@ bool has_undelivered_data(int socket) {
          tcp_info_of(socket).tcpi_state != kTcpClosed;
 }
 
-}  // namespace shardbus::http
+}  // namespace shardbus::os

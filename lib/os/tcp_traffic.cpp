@@ -1,4 +1,4 @@
-#include "common/tcp_traffic.hpp"
+#include "os/tcp_traffic.hpp"
 
 #include <arpa/inet.h>
 #include <linux/inet_diag.h>
@@ -15,7 +15,7 @@
 #include <cstring>
 #include <system_error>
 
-namespace shardbus_tools {
+namespace shardbus::os {
 namespace {
 
 constexpr std::uint32_t kEstablished = 1U << 1;  // of the kernel's TCP states
@@ -87,4 +87,4 @@ std::map<std::uint16_t, TcpTraffic> sent_by_port() {
   }
 }
 
-}  // namespace shardbus_tools
+}  // namespace shardbus::os

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 
-namespace shardbus_tools {
+namespace shardbus::os {
 
 struct TcpTraffic {
   std::uint64_t bytes = 0;    // that the other end has confirmed
@@ -15,4 +15,4 @@ struct TcpTraffic {
 // Errors: std::system_error.
 std::map<std::uint16_t, TcpTraffic> sent_by_port();
 
-}  // namespace shardbus_tools
+}  // namespace shardbus::os
