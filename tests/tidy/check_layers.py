@@ -1,4 +1,4 @@
-"""Fails on an include, or a word in a core, that tests/tidy/layers.txt does not allow."""
+"""Fails on an include, a word in a core or a Linux interface that layers.txt does not allow."""
 
 import re
 
@@ -91,16 +91,29 @@ def check_file(table, path):
         message = check_include(table, owner, path, match.group(2), match.group(1) == '"')
         if message:
             yield f"{name_of(path)}:{line}: {message}"
+    if owner not in ("os", "examples"):
+        yield from check_portability(table["os_only"], path, text)
     if owner.startswith("core/"):
         yield from check_purity(table["core_forbidden"], path, blank_out(path.read_text()))
 
 
-def check_purity(forbidden, path, text):
+def mentions(rules, path, text):
+    """Yields the place, the matched words and the advice for each rule that a line matches."""
     for number, line in enumerate(text.splitlines(), 1):
-        for pattern, instead in forbidden.items():
+        for pattern, advice in rules.items():
             found = re.search(pattern, line)
             if found:
-                yield f"{name_of(path)}:{number}: a core may not use {found.group(0)}: {instead}"
+                yield f"{name_of(path)}:{number}", found.group(0), advice
+
+
+def check_purity(forbidden, path, text):
+    for place, words, instead in mentions(forbidden, path, text):
+        yield f"{place}: a core may not use {words}: {instead}"
+
+
+def check_portability(os_only, path, text):
+    for place, words, home in mentions(os_only, path, text):
+        yield f"{place}: {words} is not portable: use or extend {home}"
 
 
 def check_order(layers):

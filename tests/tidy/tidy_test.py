@@ -79,6 +79,9 @@ def test_blank_out_keeps_lines():
     ("client", "core/region/region.hpp", True, False),
     ("transport", "zmq.hpp", False, True),
     ("runtime/node", "zmq.hpp", False, False),
+    ("bin", "os/process.hpp", True, True),
+    ("bin", "base/hash.hpp", True, False),
+    ("core/region", "os/clock.hpp", True, False),
     ("base", "vector", False, True),
     ("base", "lost.hpp", True, False),
 ])
@@ -101,6 +104,32 @@ def test_pure_cores():
     forbidden = check_layers.read_table()["core_forbidden"]
     text = "std::map<int, Lock> locks; opened(file); region.reopen (x); shard_clock(now);"
     assert not list(check_layers.check_purity(forbidden, ROOT / "lib/core/x/x.cpp", text))
+
+
+def layer_problems(name, text, root, monkeypatch):
+    table = check_layers.read_table()
+    (root / name).parent.mkdir(parents=True, exist_ok=True)
+    (root / name).write_text(text)
+    with monkeypatch.context() as patch:
+        patch.setattr("check_layers.ROOT", root)
+        patch.setattr("common.ROOT", root)
+        return list(check_layers.check_file(table, root / name))
+
+
+@pytest.mark.parametrize("line", [
+    "#include <sys/epoll.h>", "#include <linux/tcp.h>", "#include <immintrin.h>",
+    "::eventfd(0, 0);", 'std::ifstream in("/proc/self/statm");', 'read("/sys/fs/cgroup/cpu.max");',
+    "pthread_setname_np(self, name);", "clock_gettime(CLOCK_BOOTTIME, &now);", "malloc_trim(0);",
+    "sched_getcpu();", "getsockopt(s, IPPROTO_TCP, TCP_INFO, &i, &n);", 'asm volatile("pause");'])
+def test_only_the_os_module_uses_linux_interfaces(line, tmp_path, monkeypatch):
+    assert not layer_problems("lib/os/x.cpp", line, tmp_path, monkeypatch)
+    for name in ("lib/transport/x.cpp", "bin/daemon/x.cpp", "include/shardbus/x.hpp"):
+        assert "is not portable" in layer_problems(name, line, tmp_path, monkeypatch)[0]
+
+
+def test_posix_comments_and_messages_are_portable(tmp_path, monkeypatch):
+    text = '#include <sys/socket.h>\nposix_fallocate(f, 0, 1); fail("eventfd");  // epoll_wait\n'
+    assert not layer_problems("lib/transport/x.cpp", text, tmp_path, monkeypatch)
 
 
 def test_a_repeated_error_is_noticed():
