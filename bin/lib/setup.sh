@@ -102,6 +102,8 @@ full    doxygen             program:doxygen
 full    curl                program:curl
 full    debootstrap         program:debootstrap
 full    systemd-container   program:systemd-nspawn
+full    g++-aarch64-linux-gnu program:aarch64-linux-gnu-g++
+full    qemu-user           program:qemu-aarch64
 full    iproute2            program:ip
 full    python3-venv        python:ensurepip
 full    ca-certificates     optional

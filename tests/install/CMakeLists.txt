@@ -22,8 +22,9 @@ shardbus_python_test(install containers SCRIPT containers_test.py FULL COST 100)
 shardbus_python_test(install archive SCRIPT archive_test.py COST 20)
 shardbus_python_test(install first_ask SCRIPT first_ask_test.py ARGS -s FULL COST 400)
 set(SHARDBUS_SCRIPT_NEEDS "")
+shardbus_python_test(install arm64 SCRIPT arm64_test.py ARGS -s NEEDS shardbusd FULL ALONE)
 shardbus_python_test(install current SCRIPT current_test.py FULL ALONE)
-set_tests_properties(install.current PROPERTIES TIMEOUT 10800)
+set_tests_properties(install.arm64 install.current PROPERTIES TIMEOUT 10800)
 # They share the cached Debian root and its downloads.
 set_tests_properties(install.clean_root install.containers install.first_ask
                      PROPERTIES RESOURCE_LOCK debian_root)
