@@ -14,8 +14,6 @@
 
 namespace shardbus::transport {
 
-using os::Wakeup;
-
 // What a poll found. Sockets that it does not name are left alone: to ask one whether it has
 // something costs two calls of the kernel.
 struct Ready {
@@ -56,7 +54,7 @@ class PollSet {
   void wait_for_wake(std::chrono::milliseconds timeout) const;
 
  private:
-  Wakeup wakeup_;
+  os::Wakeup wakeup_;
   os::Poller all_;   // every descriptor, and the wake-up
   os::Poller home_;  // all_, unless lent
 };

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "observe/log.hpp"
+#include "os/wakeup.hpp"
 #include "runtime/driver/driver.hpp"
 #include "runtime/node/admin_desk.hpp"
 #include "runtime/node/link.hpp"
@@ -124,7 +125,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   Readiness& readiness_;
   ControlOptions options_;
   Renew renew_;
-  transport::Wakeup wakeup_;
+  os::Wakeup wakeup_;
   transport::DeathProbe death_probe_;
   Driver driver_;  // started once this node knows whom to join
   ControlLog events_{log_, driver_};
