@@ -71,7 +71,8 @@ class RemoteBackend final : public Backend {
   }
   void tick();
   [[nodiscard]] Time next_deadline() const {
-    return std::min(by_shard_.next_deadline(), balancer_.next_deadline());
+    return std::min(
+        {by_shard_.next_deadline(), balancer_.next_deadline(), workers_.next_deadline()});
   }
 
  private:

@@ -86,6 +86,7 @@ struct Worker {
   CallMeter meter;
   WorkerPings pings;
   WorkerDrops drops;
+  std::vector<std::uint64_t> unmoved;  // activations that its leave has yet to visit, oldest last
   std::map<std::string, Behaviour> behaviours;
   std::set<std::uint32_t> types;                 // by TypeInfo::index
   std::map<std::uint32_t, Profile> profiles;     // likewise, of every type that it has hosted

@@ -152,7 +152,11 @@ bool WorkerDirectory::keeps_for_tells(const TypeInfo& type) {
 }
 
 void WorkerDirectory::tick() {
-  for (auto& [session, worker] : workers_) worker.drops.flush(sessions_, session);
+  for (auto& [session, worker] : workers_) {
+    worker.drops.flush(sessions_, session);
+    if (!worker.leaving) worker.unmoved.clear();
+    if (!worker.unmoved.empty()) move_some(worker);
+  }
   std::erase_if(awaiting_, [this](std::uint32_t index) {
     TypeInfo& type = catalog_.at(index);
     if (!hosts_[index].empty()) return true;
@@ -161,6 +165,11 @@ void WorkerDirectory::tick() {
     catalog_.announce();
     return true;
   });
+}
+
+Time WorkerDirectory::next_deadline() const {
+  const auto is_moving = [](const auto& one) { return !one.second.unmoved.empty(); };
+  return std::ranges::any_of(workers_, is_moving) ? context_.now : kNever;
 }
 
 void WorkerDirectory::begin_leave() {
@@ -197,8 +206,19 @@ void WorkerDirectory::evacuate(Worker& worker) {
       entities_.moves.drain(*shard, Mode::rehosting);
     }
   }
-  for (const std::uint64_t number : activations_.in(worker)) {
-    const WorkerActivation* const one = activations_.find(number);
+  if (worker.unmoved.empty()) {
+    worker.unmoved = activations_.in(worker);
+    std::ranges::reverse(worker.unmoved);
+  }
+  move_some(worker);
+}
+
+// A move needs memory until it ends, and calls should not wait behind those of all idle entities.
+void WorkerDirectory::move_some(Worker& worker) {
+  constexpr std::size_t kAtOnce = 4096;
+  for (std::size_t i = 0; i < kAtOnce && !worker.unmoved.empty(); ++i) {
+    const WorkerActivation* const one = activations_.find(worker.unmoved.back());
+    worker.unmoved.pop_back();
     if (one == nullptr || one->shard->draining()) continue;
     Work* const work = one->cell->work;
     if (work != nullptr && work->state.load_failed() && work->turns.empty()) {

@@ -66,8 +66,10 @@ class WorkerDirectory {
     return awaiting_.contains(type.index);
   }
   void tick();
+  [[nodiscard]] Time next_deadline() const;
 
  private:
+  void move_some(Worker& worker);
   bool keeps_for_tells(const TypeInfo& type);
   void withdraw_types(Worker& worker, bool finished);
   void configure(const TypeInfo& type);
