@@ -1,4 +1,4 @@
-import { Effect, type EffectBody, ROLL_BACK } from "./changes.js";
+import { Effect, type EffectBody, KEEP, ROLL_BACK } from "./changes.js";
 import type { EntityType } from "./entity-type.js";
 import type { HeldMessages } from "./held-messages.js";
 import type { Host } from "./host.js";
@@ -6,6 +6,7 @@ import type { Journal } from "./journal.js";
 import type { StateGuard } from "./state-guard.js";
 import { Mode, Outcome, type Report, type Turn } from "./turn.js";
 import { Kind } from "./wire.js";
+import { unowned } from "./work.js";
 
 /** One instance of an entity. Decides when each of its turns starts, or that it does not. */
 export class Activation {
@@ -24,6 +25,9 @@ export class Activation {
   rolledBack = false;
   /** It is waiting for the slot, or using it. */
   inLine = false;
+  /** Its asks and stored tells that have no answer yet. */
+  openAsks = 0;
+  #kept = false;
   #ended = false;
   #dormant = false; // the node has its state too
   #queue: Turn[] = [];
@@ -114,6 +118,20 @@ export class Activation {
     this.interrupted ||= body[0] === Effect.passivate;
   }
 
+  /** Asks for a deactivation, which unlike a drop saves the state and waits for unsent tells. */
+  keep(): void {
+    if (this.#kept || !this.type.durable) return;
+    this.#kept = true;
+    if (this.host.session.has("drop")) unowned(() => this.effect(KEEP));
+  }
+
+  /** The node has ended it without a turn. A `keep` that crossed the drop came too late. */
+  drop(): void {
+    this.#end();
+    this.guard?.undoTasks();
+    this.held?.release(true);
+  }
+
   /** Call this whenever a queued turn may have become able to start, or unable. */
   advance(): void {
     this.#giveBack();
@@ -189,6 +207,9 @@ export class Activation {
   #report(turn: Turn, report: Report): void {
     if (this.#running.length === 1) this.#running.pop();
     else this.#running.splice(this.#running.indexOf(turn), 1);
+    if (!this.#kept && turn.request.kind !== "deactivate" && this.#needsDeactivation(turn)) {
+      this.keep();
+    }
     this.host.report(turn, report, this.host.slot.ended(turn));
     this.#finished(turn, report);
     if (this.held?.size && !this.reporting) {
@@ -196,6 +217,11 @@ export class Activation {
     }
     this.advance();
     this.host.slot.proceed(turn);
+  }
+
+  #needsDeactivation(ended: Turn): boolean {
+    return ended.hasTasks || !!this.guard?.unsaved || this.type.hasUndeclaredHook
+      || this.openAsks > 0 && !this.#running.length;
   }
 
   #finished({ request, readOnly }: Turn, { 0: outcome, 1: data }: Report): void {

@@ -31,7 +31,9 @@ export interface Message {
   /** An earlier attempt may have taken effect, so only a node that deduplicates may get it. */
   repeats?: boolean;
   /** The activation that sends it. */
-  origin?: { readonly host: { readonly session: Session }; readonly revoked: boolean };
+  origin?: {
+    readonly host: { readonly session: Session }; readonly revoked: boolean; openAsks: number;
+  };
 }
 
 interface Call extends Timed<Call> {

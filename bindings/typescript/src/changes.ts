@@ -3,7 +3,7 @@ import { encode } from "./wire.js";
 
 const MAX_BYTES = 256 << 20;
 
-export const Effect = { passivate: 0, set: 1, cancel: 2, save: 3 } as const;
+export const Effect = { passivate: 0, set: 1, cancel: 2, save: 3, keep: 4 } as const;
 export type EffectBody = [what: number, name: Uint8Array, delayMs: number, periodMs: number,
   method: string, payload: Uint8Array];
 
@@ -14,6 +14,8 @@ export const ROLL_BACK: EffectBody =
   [Effect.passivate, Buffer.from("$rollback"), 0, 0, "", NOTHING];
 /** Has the node send `$save`, a turn without a handler. */
 export const SAVE: EffectBody = [Effect.save, NOTHING, 0, 0, "", NOTHING];
+/** Has the node deactivate the entity, where it would otherwise drop it without a turn. */
+export const KEEP: EffectBody = [Effect.keep, NOTHING, 0, 0, "", NOTHING];
 
 /** A rejected promise that reports when it is awaited or gets a handler. */
 class Rejection extends Promise<never> {

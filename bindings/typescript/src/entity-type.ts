@@ -124,7 +124,7 @@ export class EntityType<Methods = unknown, View = unknown> {
   readonly replies: ReadonlyMap<string, Rules>;
   readonly viewRules: Rules;
   /** The type's entry under `behaviours` in HELLO. */
-  readonly behaviour: object;
+  readonly behaviour: { deactivation_hook?: boolean; [key: string]: unknown };
   /** Its entry under `types`. */
   readonly hosted: unknown[];
   /** The features without which a node would ignore part of the definition. */
@@ -167,6 +167,11 @@ export class EntityType<Methods = unknown, View = unknown> {
     if (this.durable || definition.remember) this.needs.push("durable");
     if (definition.maxConcurrency) this.needs.push("calls");
     if (redelivery.length || hookShape) this.needs.push("workers");
+  }
+
+  /** A program may add the hook to its definition after `defineEntity` has returned. */
+  get hasUndeclaredHook(): boolean {
+    return !!this.definition.onDeactivate && !this.behaviour.deactivation_hook;
   }
 
   /** Returns the hook's entry among the payload shapes, if there is a hook. */

@@ -77,6 +77,10 @@ export class Host {
         }
         this.#activations.get(first as number)?.cancel(!!second);
         return this.sender.wake();
+      case Kind.drop:
+        this.progress++;
+        for (const number of first as number[]) this.#activations.get(number)?.drop();
+        return;
       case Kind.abort:
         return this.#abort(first as number, second === true);
       case Kind.clock:

@@ -63,6 +63,7 @@ export class Sender {
     } };
     level.queue.add(ticket);
     this.#admitAsks();
+    if (message.origin) message.origin.openAsks++;
     try {
       if (level.queue.has(ticket)) {
         const admitted = new Promise<void>((done) => wake = done);
@@ -75,6 +76,7 @@ export class Sender {
       }
       return await reply;
     } finally {
+      if (message.origin) message.origin.openAsks--;
       if (!level.queue.delete(ticket)) {
         level.held -= share;
         this.#held -= share;

@@ -44,6 +44,7 @@ export class StateGuard {
       this.undoTasks();
       journal.baseline = undefined;
       this.unsaved = true;
+      activation.keep(); // a listener is no task, so its turn has not done this
     } else if (turn.abandoned && !this.#events) {
       if (this.#suspect === turn) return;
       this.undoTasks();

@@ -44,6 +44,7 @@ export class TurnRoute implements Route {
 
   ask(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array | undefined> {
     if (this.#isVoid()) throw this.#undone();
+    if (!this.turn.running) this.turn.activation.keep();
     const held = this.#queue();
     if (!held) return this.#ask(message, timeoutMs, signal);
     const deadline = performance.now() + timeoutMs;
@@ -77,6 +78,7 @@ export class TurnRoute implements Route {
 
   #tellDirectly(message: Message, timeoutMs: number, signal?: AbortSignal): Promise<void> {
     const { activation } = this.turn;
+    activation.keep();
     const send = async () => {
       const stamped = this.#stamped(message);
       // It resolves, as the turn's earlier tells did. An unhandled rejection would end the process.

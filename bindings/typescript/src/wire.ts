@@ -6,7 +6,7 @@ export const Kind = {
   tell: 1, ask: 2, reply: 3, error: 4, hello: 10, welcome: 11, reject: 12, noSession: 13,
   goodbye: 14, ping: 15, pong: 16, credit: 17, pressure: 21, withdraw: 22, drain: 23, fin: 24,
   finAck: 25, done: 26, offer: 73, invoke: 74, activate: 75, deactivate: 76, cancel: 77,
-  completed: 78, effect: 79, part: 80, partAck: 81, abort: 82, clock: 83,
+  completed: 78, effect: 79, part: 80, partAck: 81, abort: 82, clock: 83, drop: 84,
 } as const;
 
 export const GREETED = 1;

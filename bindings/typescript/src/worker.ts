@@ -16,7 +16,7 @@ import { Condition } from "./waiting.js";
 import { type Envelope, Kind } from "./wire.js";
 
 const FEATURES = ["lifecycle", "durable", "transfer", "pressure", "calls", "patches", "workers",
-  "clock", "slots", "enqueue", "close"];
+  "clock", "slots", "enqueue", "close", "drop"];
 const STOP_MS = 10_000;
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 
