@@ -8,6 +8,7 @@ const (
 	effectSet
 	effectCancel
 	effectSave
+	effectKeep
 )
 
 const (
@@ -56,7 +57,10 @@ func (e *Entity[S]) Ref(typeName, id string) Ref {
 }
 
 // Done is closed when this activation has ended for any reason, even without OnDeactivate.
-func (e *Entity[S]) Done() <-chan struct{} { return e.turn.owner.ctx.Done() }
+func (e *Entity[S]) Done() <-chan struct{} {
+	e.turn.owner.keep() // a drop may arrive after the next activation has begun
+	return e.turn.owner.ctx.Done()
+}
 
 // Revision counts the events or changes of state of a durable entity. An erase counts as one.
 func (e *Entity[S]) Revision() uint64 { return e.turn.owner.revision }

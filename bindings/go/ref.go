@@ -35,6 +35,7 @@ func (r Ref) Tell(ctx context.Context, method string, payload any) error {
 	stored := false
 	if sender := r.sender(ctx); sender != nil {
 		if stored, err = sender.addTell(r.typeName, m, err); err == nil && !stored {
+			sender.owner.keep()
 			err = sender.stamp(m)
 		}
 	}
@@ -106,6 +107,11 @@ func (r Ref) send(ctx context.Context, m *message) ([]byte, *Error) {
 		m.setHeader("$chain", handler.extendedChain())
 	}
 	if sender != nil {
+		sender.openAsks.Add(1) // first, so that the end of the turn sees this or is seen below
+		defer sender.openAsks.Add(-1)
+		if sender.closed.Load() {
+			sender.owner.keep()
+		}
 		if err := sender.stamp(m); err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sort"
+	"sync/atomic"
 	"time"
 )
 
@@ -39,6 +40,7 @@ type activation struct {
 	session *session
 	ctx     context.Context
 	cancel  context.CancelFunc
+	kept    atomic.Bool // the node has been asked not to drop it
 
 	queue                           fifo[*turn]
 	running                         int
@@ -90,6 +92,8 @@ func (s *scheduler) take(e envelope) {
 			s.session.revoked = n
 		}
 		s.interrupt(body)
+	case dropped:
+		s.drop(body)
 	case abort:
 		if t := s.unreported[body.turn]; t != nil && !(body.recall && t.started) {
 			t.aborted.Store(true)
@@ -392,6 +396,9 @@ func (s *scheduler) finish(t *turn) {
 			s.session.send(envelope)
 		}
 		a.interrupted = a.interrupted || t.passivates || t.changes.erase
+	}
+	if t.openAsks.Load() > 0 {
+		s.keep(a)
 	}
 	s.report(t)
 	failed := t.outcome == outcomeFailed || t.outcome == outcomeRefused

@@ -48,6 +48,8 @@ type turn struct {
 	passivates bool
 	spoiled    error // fails the turn even if the handler ignores it
 
+	openAsks atomic.Int32 // a goroutine may make one that outlives the turn
+
 	loan // of a durable state
 
 	outcome int

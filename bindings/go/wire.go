@@ -37,6 +37,7 @@ const (
 	kindPartAck    = 81
 	kindAbort      = 82
 	kindClock      = 83
+	kindDrop       = 84
 )
 
 // Limits of the protocol; sizes are in bytes.
@@ -88,7 +89,7 @@ type welcome struct {
 	ping, lease                  time.Duration
 	lifecycle, durable, transfer bool
 	calls, workers, views, slots bool
-	close, enqueue               bool
+	close, enqueue, drop         bool
 }
 
 // refusal is the body of REJECT and NO_SESSION.
@@ -131,6 +132,9 @@ type cancellation struct {
 	activation uint64
 	discard    bool
 }
+
+// dropped is the body of DROP: the activations that have ended without a turn.
+type dropped []uint64
 
 type abort struct {
 	turn   uint64
@@ -321,6 +325,12 @@ func (p *parser) body(kind uint64, items []any) any {
 		return p.request(kind, p.pad(items, 8, 10)[3:])
 	case kindCancel:
 		return cancellation{p.integer(items[3]), p.boolean(p.pad(items, 5, 5)[4])}
+	case kindDrop:
+		var activations dropped
+		for _, number := range p.array(items[3], 0, 0) {
+			activations = append(activations, p.integer(number))
+		}
+		return activations
 	case kindAbort:
 		return abort{p.integer(items[3]), p.boolean(p.pad(items, 4, 5)[4])}
 	case kindClock:
@@ -362,6 +372,7 @@ func (p *parser) welcome(body map[string]any) welcome {
 		slots:     features["slots"],
 		close:     features["close"],
 		enqueue:   features["enqueue"],
+		drop:      features["drop"],
 		testing:   features["clock"],
 	}
 }

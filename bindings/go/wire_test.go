@@ -47,6 +47,7 @@ func TestValidVectorsAreRead(t *testing.T) {
 		"reject: try later":              refusal{fail(ErrBusy, ""), 1500 * time.Millisecond},
 		"credit":                         amount{2048, 8388608},
 		"cancel":                         cancellation{3, true},
+		"drop":                           dropped{7, 300},
 		"part":                           part{7, []byte{0x95, 5}},
 		"part_ack":                       uint64(131072),
 		"pressure":                       map[target]bool{{"cart", "cart-42", false}: true},

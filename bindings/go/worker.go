@@ -227,7 +227,7 @@ func (c catalog) announce(hello map[string]any, config Config, addresses, slots 
 	}
 	types, behaviours := []any{}, map[string]any{}
 	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock",
-		"slots", "close", "enqueue"}
+		"slots", "close", "enqueue", "drop"}
 	for name, k := range c {
 		types, behaviours[name] = append(types, k.hosted), k.behaviour
 		if k.view != nil && !listed(features, "views") {
