@@ -58,6 +58,11 @@ final class Activation {
     advance();
   }
 
+  /** The node has ended it without a turn. A message that waits for a save will get none. */
+  void drop() {
+    instance.held.close();
+  }
+
   /** Returns the turn to the node unless it has started. That needs no free thread. */
   synchronized void recall(Turn turn) {
     turn.recalled = true;

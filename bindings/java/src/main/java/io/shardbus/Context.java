@@ -4,11 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.msgpack.value.Value;
@@ -35,6 +38,7 @@ public final class Context {
   private final Definition<?> type;
   private final Instance<?> instance;
   private final BooleanSupplier discarded;
+  private Queue<CompletableFuture<?>> asks; // of a durable turn; null until it makes one
   private volatile boolean ended;
   private volatile boolean reported;
 
@@ -233,6 +237,22 @@ public final class Context {
 
   synchronized void end() {
     ended = true;
+    if (asks != null && !asks.stream().allMatch(CompletableFuture::isDone)) {
+      instance.keep();
+    }
+    asks = null;
+  }
+
+  /** Call this before {@link #stamp}. An ask that outlives its turn may still be unsent. */
+  synchronized void noteAsk(CompletableFuture<?> result) {
+    if (!type.durable || ended) {
+      return;
+    }
+    asks = asks == null ? new ArrayDeque<>(1) : asks;
+    while (!asks.isEmpty() && asks.peek().isDone()) {
+      asks.remove();
+    }
+    asks.add(result);
   }
 
   void noteReported() {
@@ -295,6 +315,7 @@ public final class Context {
     }
     if (ended) {
       checkNotUndone();
+      instance.keep(); // the scan of the code may have missed this work
     }
     headers.put("$act", turn.activation);
     if (ended || !ask) {

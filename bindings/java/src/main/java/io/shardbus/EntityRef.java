@@ -201,6 +201,7 @@ public final class EntityRef {
     CompletableFuture<R> result = new CompletableFuture<>();
     if (sender != null) {
       sender.cancellation.include(result);
+      sender.noteAsk(result);
     }
     try {
       Map<String, Object> headers = headers();

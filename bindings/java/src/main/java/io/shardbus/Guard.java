@@ -213,6 +213,10 @@ final class Guard<E> {
     return true;
   }
 
+  boolean isExposed() {
+    return exposed;
+  }
+
   /** Notes that a report with all changes so far is on its way. */
   void reported() {
     if (unsaved) {

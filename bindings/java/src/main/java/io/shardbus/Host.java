@@ -51,7 +51,7 @@ final class Host implements Role {
     Map<String, Object> behaviours = new HashMap<>();
     types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
     List<String> features = new ArrayList<>(List.of("lifecycle", "durable", "transfer", "pressure",
-        "calls", "workers", "clock", "slots", "close", "enqueue"));
+        "calls", "workers", "clock", "slots", "close", "enqueue", "drop"));
     if (hasViews()) {
       features.add("views");
     }

@@ -20,6 +20,7 @@ final class Instance<E> {
   private final Definition<E> type;
   private final Storage<E> storage;
   private final Turns turns;
+  private final long activation;
   private final Link link;
   private final Executor handlers;
   private final AtomicInteger running = new AtomicInteger();
@@ -29,11 +30,13 @@ final class Instance<E> {
   private String startFailure = "the node sent no stored data";
   private volatile Context writer; // of the running turn, unless that only reads
   private volatile boolean rolledBack;
+  private volatile boolean kept;
 
   Instance(Storage<E> storage, Turns turns, long activation) {
     this.type = storage.type;
     this.storage = storage;
     this.turns = turns;
+    this.activation = activation;
     link = turns.link;
     handlers = turns.host.handlers;
     held = new HeldMessages(link, () -> turns.requestSave(activation));
@@ -54,6 +57,14 @@ final class Instance<E> {
 
   boolean isBusy() {
     return running.get() > 0;
+  }
+
+  /** Asks for a deactivation, which unlike a drop saves for held messages and follows all. */
+  void keep() {
+    if (type.durable && !kept) {
+      turns.requestKeep(activation);
+      kept = true; // last, so that no other thread's report overtakes the request
+    }
   }
 
   void emit(Object event, Context context) {
@@ -127,6 +138,9 @@ final class Instance<E> {
           || changes.spoilsObject() && !type.onlyReads(turn))) {
         rolledBack = true;
         held.close();
+      }
+      if (guard != null && guard.isExposed()) {
+        keep();
       }
       final T next = post.apply(report);
       writer = null;

@@ -17,6 +17,7 @@ import java.util.Set;
  */
 final class Turns {
   private static final int SAVE = 3;
+  private static final int KEEP = 4;
   private static final int CHECKS_PER_QUIET_TIME = 8;
 
   final Host host;
@@ -83,6 +84,7 @@ final class Turns {
           session.revokedThrough = Math.max(session.revokedThrough, number);
         }
       }
+      case Wire.DROP -> drop(envelope.body(0).items());
       case Wire.ABORT -> abort(unreported.get(envelope.body(0).number()), envelope.body(1).flag());
       case Wire.CLOCK -> setClock(envelope.body(0).number(), envelope.body(1).number());
       case Wire.PART -> parts.receive(envelope.body(0).number(), envelope.body(1).bytes());
@@ -96,6 +98,16 @@ final class Turns {
       }
       case Wire.REJECT -> Link.LOG.log(Level.ERROR, envelope.error().getMessage());
       default -> {}
+    }
+  }
+
+  private void drop(List<Field> numbers) {
+    host.progressedAt = Clock.now();
+    for (Field number : numbers) {
+      Activation activation = activations.remove(number.number());
+      if (activation != null) {
+        activation.drop();
+      }
     }
   }
 
@@ -197,6 +209,11 @@ final class Turns {
     }
   }
 
+  private void sendEffect(long activation, int what) {
+    byte[] none = new byte[0];
+    sendAfterReports(Wire.envelope(Wire.EFFECT, activation, what, none, 0, 0, "", none));
+  }
+
   // --- from activations, on any thread ---
 
   boolean isReturning() {
@@ -240,10 +257,18 @@ final class Turns {
 
   /** Asks the node for a turn that {@link Turn#onlySaves}. */
   void requestSave(long activation) {
-    byte[] none = new byte[0];
     link.execute(() -> {
       if (!ended) {
-        sendAfterReports(Wire.envelope(Wire.EFFECT, activation, SAVE, none, 0, 0, "", none));
+        sendEffect(activation, SAVE);
+      }
+    });
+  }
+
+  /** Asks the node for a deactivation, where it would otherwise drop the activation. */
+  void requestKeep(long activation) {
+    link.executeSoon(() -> {
+      if (!ended && session.welcome.hasDrop() && activations.containsKey(activation)) {
+        sendEffect(activation, KEEP);
       }
     });
   }

@@ -31,6 +31,11 @@ record Welcome(long session, String node, long creditCount, long creditBytes, in
     return features.contains("enqueue");
   }
 
+  /** Whether the node may end idle activations without a turn (lib/wire/DURABLE.md). */
+  boolean hasDrop() {
+    return features.contains("drop");
+  }
+
   /** Whether the node has the feature of lib/wire/CALLS.md. */
   boolean hasCalls() {
     return features.contains("calls");

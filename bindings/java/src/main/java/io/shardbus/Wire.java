@@ -38,6 +38,7 @@ final class Wire {
   static final int PART_ACK = 81;
   static final int ABORT = 82;
   static final int CLOCK = 83;
+  static final int DROP = 84;
 
   static final int PAYLOAD_BYTES = 1_044_480;
   static final int TYPE_BYTES = 64;
