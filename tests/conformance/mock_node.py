@@ -9,7 +9,8 @@ import zmq
 from ports import free_port
 from raw_peer import DRAIN, FIN, HELLO, PING, PONG, WELCOME
 
-OFFER, INVOKE, ACTIVATE, DEACTIVATE, CANCEL, COMPLETED = range(73, 79)
+OFFER, INVOKE, ACTIVATE, DEACTIVATE, CANCEL, COMPLETED, EFFECT = range(73, 80)
+DROP = 84
 FEATURES = ["lifecycle", "durable", "transfer", "calls", "workers", "close"]
 PATIENCE_MS = 60_000
 
@@ -57,13 +58,13 @@ class MockNode(contextlib.ExitStack):
     def hello(self):
         return self.take(HELLO)[3]
 
-    def accept(self, credit=1000):
+    def accept(self, credit=1000, features=FEATURES):
         """On a busy machine, the peer may have given up its first connection by now."""
         while (envelope := self.take(HELLO, PONG))[0] == HELLO:
             hello = envelope[3]
             self.say([WELCOME, 0, None, {
                 "session": 1, "node": ["mock", 1, 1, "", "", ""], "cluster": "shardbus",
-                "ping_ms": 0, "credit": [credit, 1 << 30], "features": FEATURES}])
+                "ping_ms": 0, "credit": [credit, 1 << 30], "features": features}])
             self.say(PING)
         return hello
 

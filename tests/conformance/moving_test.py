@@ -6,7 +6,19 @@ import socket
 import msgpack
 import pytest
 import zmq
-from mock_node import ACTIVATE, CANCEL, COMPLETED, DEACTIVATE, INVOKE, OFFER, PATIENCE_MS, MockNode
+from mock_node import (
+    ACTIVATE,
+    CANCEL,
+    COMPLETED,
+    DEACTIVATE,
+    DROP,
+    EFFECT,
+    FEATURES,
+    INVOKE,
+    OFFER,
+    PATIENCE_MS,
+    MockNode,
+)
 from raw_peer import ASK, DONE, FIN_ACK, GOODBYE, PING, PONG, REJECT, REPLY, TELL
 from recorder import LONG, Target
 from runners import LANGUAGES, PATIENCE, embeds_node
@@ -14,6 +26,7 @@ from scripts import step, unique
 from tap import HEADERS
 
 MOVED, METHOD = 0, 5
+SAVE, KEEP = 3, 4
 NOT_READY = [REJECT, 0, None, {"code": 21, "retry_after_ms": 3_600_000}]
 NOTE = {"type": "other", "id": "x", "method": "note", "steps": []}
 
@@ -23,7 +36,7 @@ class Scene(contextlib.ExitStack):
 
     def __init__(self, runner):
         super().__init__()
-        self.runner, self.label = runner, unique()
+        self.runner, self.label, self.features = runner, unique(), FEATURES
         self.old, self.new = self.node().listen(), self.node()
         self.addresses = [self.old.address, self.new.address]
 
@@ -32,7 +45,7 @@ class Scene(contextlib.ExitStack):
 
     def _open(self, do, credit, **fields):
         opened = self.runner.start(do, addresses=self.addresses, **LONG, **fields)
-        self.old.accept(credit)
+        self.old.accept(credit, self.features)
         assert opened.result(PATIENCE) == {}
         self.new.listen()
 
@@ -137,6 +150,49 @@ def test_a_tell_that_may_show_an_uncommitted_change_does_not_move(scene, end):
         scene.old.close()
     scene.new.accept()
     assert not scene.new.has(TELL)
+
+
+def test_a_node_without_drops_is_not_asked_to_keep_an_entity(scene):
+    scene.host()
+    scene.leave_work(scene.old, "t_state")()
+    scene.old.take(TELL)
+    assert not scene.old.has(EFFECT)
+
+
+def leave_unseen_work(scene, **fields):
+    """Returns the gate at which code that the worker cannot see tells for the entity 1."""
+    scene.features, gate = [*FEATURES, "drop"], unique()
+    scene.host()
+    scene.old.turn(ACTIVATE, "t_state", 1, msgpack.packb([0, 0, 0, None, []]))
+    scene.old.turn(*run("t_state", 1, step("tell_on_open", gate, **NOTE, **fields)))
+    assert not scene.old.has(EFFECT)
+    return gate
+
+
+@pytest.mark.parametrize("scene", ["go", "java", "typescript"], indirect=True)
+@pytest.mark.parametrize("committed", [True, False])
+def test_a_dropped_entity_tells_through_the_next_node_unless_its_commit_failed(scene, committed):
+    gate = leave_unseen_work(scene)
+    scene.old.say([DROP, 0, None, [7, 1]], *[] if committed else [[CANCEL, 0, None, 1, True]])
+    assert not scene.old.has(COMPLETED)
+    scene.old.drain(FIN_ACK, DONE)
+    scene.new.accept(features=scene.features)
+    scene.runner.call("open", name=gate)
+    scene.runner.take_event(event="told", name=gate)
+    assert scene.new.has(TELL) == committed
+    assert not scene.new.has(EFFECT)
+
+
+@pytest.mark.parametrize("scene", ["typescript"], indirect=True)
+def test_a_drop_that_crosses_a_keep_refuses_the_tell_that_shows_an_unsaved_change(scene):
+    scene.runner.call("open", name=leave_unseen_work(scene, amount=5))
+    assert [scene.old.take(EFFECT)[4] for _ in range(2)] == [KEEP, SAVE]
+    scene.old.say([DROP, 0, None, [1]])
+    stopped = scene.stop()
+    scene.old.take(OFFER)
+    assert not scene.old.has(TELL)
+    scene.old.drain(FIN_ACK, DONE)
+    assert stopped.result(PATIENCE) == {}
 
 
 def test_a_call_that_awaits_the_confirmation_delays_only_its_own_entity(scene):

@@ -15,13 +15,17 @@ type deployment struct {
 	Version                int
 	Methods, Hooked, Roles []string
 	Redelivery             map[string][3]int
-	SpreadZones            bool `json:"spread_zones"`
-	MaxConcurrency         int  `json:"max_concurrency"`
+	SpreadZones            bool   `json:"spread_zones"`
+	MaxConcurrency         int    `json:"max_concurrency"`
+	OnDeactivate           string `json:"on_deactivate"`
 }
 
 func (d deployment) apply(t *shardbus.Type[state], suffix string) {
 	t.Version, t.Roles, t.SpreadZones = d.Version, d.Roles, d.SpreadZones
 	t.MaxConcurrency = d.MaxConcurrency
+	if d.OnDeactivate == "none" {
+		t.OnDeactivate = nil
+	}
 	t.UpgradeState, t.UpgradeEvent = unchanged[state], unchanged[int64]
 	t.MethodRedelivery = map[string]shardbus.Redelivery{}
 	for method, given := range d.Redelivery {

@@ -38,6 +38,14 @@ func tellLater(ctx context.Context, to shardbus.Ref, s step) {
 	write(object{"event": "told", "name": s.Name})
 }
 
+func awaitEnd(e entity, name string) {
+	<-gate(name)
+	done := e.Done()
+	write(object{"event": "waiting", "name": name})
+	<-done
+	write(object{"event": "ended", "name": name})
+}
+
 func scriptedTypes(prefix string, given deployment) (types []shardbus.Hosted) {
 	for persistence, suffix := range []string{"_none", "_state", "_events"} {
 		t := &shardbus.Type[state]{Name: prefix + suffix, Shards: 4,
@@ -119,6 +127,16 @@ func (s step) perform(ctx context.Context, e entity) (any, error) {
 		return nil, e.Ref(s.Type, s.ID).Tell(ctx, s.Method, s.Steps)
 	case "tell_later":
 		go tellLater(ctx, e.Ref(s.Type, s.ID), s)
+		return nil, nil
+	case "tell_on_open":
+		s.Method = "$activate"
+		go tellLater(ctx, e.Ref(s.Type, s.ID), s)
+		return nil, nil
+	case "await_end":
+		go awaitEnd(e, s.Name)
+		return nil, nil
+	case "leave_ask":
+		go shardbus.Ask[any](context.Background(), e.Ref(s.Type, s.ID), s.Method, s.Steps)
 		return nil, nil
 	case "ask":
 		if s.Ms > 0 {

@@ -111,7 +111,7 @@ final class Runner {
       case "begin" -> groups.put(name, begin(command));
       case "cancel" -> result.set("results", JSON.valueToTree(groups.get(name).stream()
           .map(ask -> ask.cancel(true) ? Map.of("error", "cancelled") : Map.of()).toList()));
-      case "open" -> Scripted.gate(name).countDown();
+      case "open" -> Scripted.open(name);
       case "read" -> result.putPOJO("items", Reads.run(command, clients.get(client)));
       case "tell" -> tell(command, result);
       case "load" -> result.put("seconds", load(command));

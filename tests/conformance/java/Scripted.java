@@ -8,6 +8,7 @@ import io.shardbus.ErrorCode;
 import io.shardbus.Redelivery;
 import io.shardbus.RefusalException;
 import io.shardbus.RejectedException;
+import io.shardbus.ShardbusException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -27,11 +28,27 @@ final class Scripted {
   }
 
   private static final Map<String, CountDownLatch> GATES = new ConcurrentHashMap<>();
+  // The worker does not take a reference in here for background work.
+  private static final Map<String, EntityRef> TOLD_ON_OPEN = new ConcurrentHashMap<>();
 
   private long total;
 
   static CountDownLatch gate(String name) {
     return GATES.computeIfAbsent(name, absent -> new CountDownLatch(1));
+  }
+
+  static void open(String name) {
+    gate(name).countDown();
+    EntityRef to = TOLD_ON_OPEN.remove(name);
+    if (to == null) {
+      return;
+    }
+    try {
+      to.tell("$activate", null);
+    } catch (ShardbusException refused) {
+      System.err.println(refused);
+    }
+    announce("told", name);
   }
 
   static EntityType<?>[] types(String prefix, JsonNode given) {
@@ -66,6 +83,13 @@ final class Scripted {
         type.onDeadLetter(Scripted::onDeadLetter);
       }
     }
+    if (!given.has("on_deactivate")) {
+      type.onDeactivate((self, context, reason) -> {
+        if (context.id().equals("stuck")) {
+          gate("never").await();
+        }
+      });
+    }
     if (given.has("roles")) {
       type.roles(Runner.MSGPACK.convertValue(given.get("roles"), String[].class));
     }
@@ -99,11 +123,6 @@ final class Scripted {
     return deployed(name, given).shards(4).maxConcurrency(given.path("max_concurrency").asInt())
         .state(Long.class, self -> self.total, (self, total) -> self.total = total)
         .onActivate((self, context) -> announce("activated", context.id()))
-        .onDeactivate((self, context, reason) -> {
-          if (context.id().equals("stuck")) {
-            gate("never").await();
-          }
-        })
         .handler("run", Step[].class, Scripted::run)
         .handler("cancellable", Step[].class, Scripted::run).cancellable("cancellable");
   }
@@ -144,6 +163,9 @@ final class Scripted {
       case "timer" -> context.setTimer(step.name(), step.delay(), "run", step.steps());
       case "reminder" -> context.setReminder(step.name(), step.delay(), "run", step.steps());
       case "tell" -> context.entity(step.type(), step.id()).tell(step.method(), step.steps());
+      case "tell_on_open" -> TOLD_ON_OPEN.put(step.name(), context.entity(step.type(), step.id()));
+      case "leave_ask" -> context.entity(step.type(), step.id()).withTimeout(Duration.ofMinutes(10))
+          .ask(step.method(), step.steps(), Object.class);
       default -> throw new IllegalArgumentException("unknown step " + step.action());
     }
   }

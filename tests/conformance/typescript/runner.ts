@@ -7,7 +7,7 @@ import { Dealer } from "zeromq";
 import { TYPES, write } from "./entities.js";
 import { modelType, type Spec } from "./model.js";
 import { type Reading, readActions, tallyTypes } from "./reads.js";
-import { type Deployment, gate, scriptedTypes } from "./scripted.js";
+import { type Deployment, openGate, scriptedTypes } from "./scripted.js";
 import { account, showcase } from "./showcase.js";
 
 interface Command extends Deployment, Reading {
@@ -82,7 +82,7 @@ const ACTIONS = {
   },
   read: (command: Command): unknown =>
     readActions[command.action](command, clients.get(command.client)!),
-  open: (command: Command) => gate(command.name!).open(),
+  open: (command: Command) => openGate(command.name!),
   async tell(command: Command) {
     const [entity, payload, options] = [entityOf(command), payloadOf(command), optionsOf(command)];
     let accepted = 0;

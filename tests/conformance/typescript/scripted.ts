@@ -1,5 +1,6 @@
 // The scripted types of the conformance suite.
 
+import { EventEmitter } from "node:events";
 import { existsSync } from "node:fs";
 import {
   type Context, type DeadLetter, defineEntity, type EntityType, Refusal, Rejected,
@@ -16,15 +17,23 @@ type Policy = [attempts: number, backoffMs: number, maxBackoffMs: number] | [];
 export interface Deployment {
   version?: number; methods?: string[]; redelivery?: Record<string, Policy>; hooked?: string[];
   roles?: string[]; spread_zones?: boolean; max_concurrency?: number;
+  on_deactivate?: "none" | "added_later";
 }
 
 const gates = new Map<string, { opened: Promise<void>; open(): void }>();
+/** A worker cannot see that a handler has added a listener to this. */
+const openings = new EventEmitter().setMaxListeners(0);
 
 export function gate(name: string) {
   let open!: () => void;
   const opened = new Promise<void>((done) => open = done);
   if (!gates.has(name)) gates.set(name, { opened, open });
   return gates.get(name)!;
+}
+
+export function openGate(name: string): void {
+  gate(name).open();
+  openings.emit(name);
 }
 
 export function wait({ signal }: Pick<Self, "signal">, name: string): Promise<void> {
@@ -67,6 +76,14 @@ function perform(self: Self, step: Step): unknown {
       self.entity(type, id).tell(method, null, { timeoutMs: 600_000 }).catch(console.error);
       write({ event: "told", name });
     });
+    case "tell_on_open": return void openings.once(name, () => {
+      if (step.amount) self.state.total += step.amount;
+      self.entity(type, id).tell("$activate").catch(console.error);
+      write({ event: "told", name });
+    });
+    case "add_on_open": return void openings.once(name, () => self.state.total += step.amount);
+    case "leave_ask": return void self.entity(type, id).ask(method, steps, { timeoutMs: 600_000 });
+    case "leave_enqueue": return void self.entity(type, id).enqueue(method, steps);
     case "ask": return Promise.all(Array.from({ length: step.count }, () =>
       self.entity(type, id).ask(method, steps, { timeoutMs: 600_000 }))).then(([reply]) => reply);
     default: throw new Error(`unknown step ${step.do}`);
@@ -91,7 +108,8 @@ export function scriptedTypes(prefix: string, given: Deployment): EntityType[] {
     Object.entries(given.redelivery ?? {}).map(([method, [maxAttempts, backoffMs, maxBackoffMs]]) =>
       [method, { maxAttempts, backoffMs, maxBackoffMs }]));
   const added = Object.fromEntries(given.methods?.map((method) => [method, run]) ?? []);
-  return (["none", "state", "events"] as const).map(
+  const onDeactivate = ({ id }: { id: string }) => id === "stuck" && gate("never").opened;
+  const types = (["none", "state", "events"] as const).map(
     (persistence) => defineEntity(`${prefix}_${persistence}`, {
       shards: 4,
       persistence,
@@ -107,9 +125,13 @@ export function scriptedTypes(prefix: string, given: Deployment): EntityType[] {
       state: () => ({ total: 0 }),
       apply: ({ total }, amount: number) => ({ total: total + amount }),
       onActivate: ({ id }) => write({ event: "activated", name: id }),
-      onDeactivate: ({ id }) => id === "stuck" && gate("never").opened,
+      onDeactivate: given.on_deactivate ? undefined : onDeactivate,
       handlers: { run, cancellable: run, ...added },
       cancellable: ["cancellable"],
       ...persistence === "state" && { queries: { read: run }, coalesce: ["read"] },
     }));
+  if (given.on_deactivate === "added_later") {
+    for (const { definition } of types) definition.onDeactivate = onDeactivate;
+  }
+  return types;
 }
