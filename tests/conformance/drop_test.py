@@ -194,10 +194,11 @@ def test_a_drop_closes_done(move: Move) -> None:
 
 
 @pytest.mark.full
-def test_a_worker_with_many_idle_entities_exits_cleanly(move: Move) -> None:
+@pytest.mark.parametrize("options", [{"on_deactivate": "none"}, {}], ids=["dropped", "hooked"])
+def test_a_worker_with_many_idle_entities_exits_cleanly(move: Move, options: Json) -> None:
     count, entity = 300_000, move.entity("state")
     with Runner(move.package) as worker:
-        name = move.host(worker, on_deactivate="none")
+        name = move.host(worker, **options)
         worker.call("run", worker=name, deadline_ms=60_000)
         loaded = move.runner.call(
             "load", 600, client=move.prefix, type=entity.type, id="", entities=count, count=count,

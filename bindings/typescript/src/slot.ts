@@ -15,6 +15,8 @@ const DECAY = 0.5;
  */
 export class Slot {
   readonly #ready: Activation[] = [];
+  /** Newest first, before the others. A stop brings too many to insert each at the front. */
+  readonly #urgent: Activation[] = [];
   readonly #peakMs = new Map<object, number>(); // for which each method has lately held it
   #current?: Activation;
   #holder?: Turn;
@@ -28,7 +30,7 @@ export class Slot {
 
   /** Has the activation's turns started later, as far as they can. A handoff is `urgent`. */
   request(activation: Activation, urgent: boolean): void {
-    if (urgent) this.#ready.unshift(activation);
+    if (urgent) this.#urgent.push(activation);
     else if (!activation.inLine) this.#ready.push(activation);
     activation.inLine = true;
     if (!this.#awake) unowned(this.#wake);
@@ -58,7 +60,8 @@ export class Slot {
 
   #work(): void {
     this.#looping = true;
-    while (!this.#holder && this.#now < this.#sliceEnd && (this.#current ??= this.#ready.shift())) {
+    while (!this.#holder && this.#now < this.#sliceEnd
+        && (this.#current ??= this.#urgent.pop() ?? this.#ready.shift())) {
       this.#step(this.#current);
     }
     this.#looping = false;
@@ -70,7 +73,7 @@ export class Slot {
     this.reports.flushSoon();
     if (this.#current) this.#ready.push(this.#current);
     this.#current = undefined;
-    this.#awake = this.#ready.length > 0;
+    this.#awake = this.#urgent.length + this.#ready.length > 0;
     // Only the second immediate is sure to follow a poll.
     if (this.#awake) setImmediate(() => setImmediate(this.#renew));
   }
