@@ -3,6 +3,16 @@
 #include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
+namespace {
+
+constexpr std::size_t kMovesAtOnce = 4096;
+
+// Each round of the balancer adds moves regardless, so busy entities cannot stall a stop.
+bool may_move_more(const Worker& worker) {
+  return !worker.unmoved.empty() && worker.activations < worker.unmoved.size() + kMovesAtOnce;
+}
+
+}  // namespace
 
 std::string WorkerDirectory::objection(const HostedType& offered,
                                        const std::map<std::string, Behaviour>* behaviours) {
@@ -155,7 +165,7 @@ void WorkerDirectory::tick() {
   for (auto& [session, worker] : workers_) {
     worker.drops.flush(sessions_, session);
     if (!worker.leaving) worker.unmoved.clear();
-    if (!worker.unmoved.empty()) move_some(worker);
+    if (may_move_more(worker)) move_some(worker);
   }
   std::erase_if(awaiting_, [this](std::uint32_t index) {
     TypeInfo& type = catalog_.at(index);
@@ -168,7 +178,7 @@ void WorkerDirectory::tick() {
 }
 
 Time WorkerDirectory::next_deadline() const {
-  const auto is_moving = [](const auto& one) { return !one.second.unmoved.empty(); };
+  const auto is_moving = [](const auto& one) { return may_move_more(one.second); };
   return std::ranges::any_of(workers_, is_moving) ? context_.now : kNever;
 }
 
@@ -215,8 +225,7 @@ void WorkerDirectory::evacuate(Worker& worker) {
 
 // A move needs memory until it ends, and calls should not wait behind those of all idle entities.
 void WorkerDirectory::move_some(Worker& worker) {
-  constexpr std::size_t kAtOnce = 4096;
-  for (std::size_t i = 0; i < kAtOnce && !worker.unmoved.empty(); ++i) {
+  for (std::size_t i = 0; i < kMovesAtOnce && !worker.unmoved.empty(); ++i) {
     const WorkerActivation* const one = activations_.find(worker.unmoved.back());
     worker.unmoved.pop_back();
     if (one == nullptr || one->shard->draining()) continue;

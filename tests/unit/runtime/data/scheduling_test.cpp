@@ -45,12 +45,12 @@ class SchedulingTest : public PlaneTest {
       if (wire::Activate one; is(wire::Kind::activate, one))
         activated.entries.push_back({one.head.turn});
       if (wire::Deactivate one; is(wire::Kind::deactivate, one))
-        activated.entries.push_back({one.head.turn});
+        (slow_hooks_ ? stopping_ : activated).entries.push_back({one.head.turn});
       if (wire::Abort one; is(wire::Kind::abort, one) && one.recall) recalled_.push_back(one.turn);
     }
     if (!activated.entries.empty()) send(activated);
   }
-  void attach(std::uint32_t slots, LifecycleOptions options = {}) {
+  wire::Hello attach(std::uint32_t slots, LifecycleOptions options = {}) {
     wire::Hello hello;
     hello.sender = 1;
     send(hello, kClient);
@@ -65,6 +65,7 @@ class SchedulingTest : public PlaneTest {
         {.name = "shared", .access = MethodAccess::read_only, .coalesce = true});
     send(hello);
     pass(node_, [&] { node_.own("job"); });
+    return hello;
   }
   void tell(const std::string& id, const std::string& payload, const char* method = "work") {
     pass(node_, [&] { EXPECT_EQ(node_.plane->tell({"job", id, method, payload}), Errc::ok); });
@@ -121,6 +122,8 @@ class SchedulingTest : public PlaneTest {
   TestNode node_{1, config()};
   std::deque<Sent> sent_;
   std::vector<std::uint64_t> recalled_;
+  bool slow_hooks_ = false;  // deactivations are not reported, but kept in `stopping_`
+  wire::Completed stopping_;
 };
 
 TEST_F(SchedulingTest, AnAskTakesTheNextSlotFromABacklog) {
@@ -189,6 +192,27 @@ TEST_F(SchedulingTest, CallsBehindAnUnexpectedlySlowOneComeBackInOrder) {
     EXPECT_EQ(in_worker(), Names{payload});
     finish(500ms);
   }
+}
+
+TEST_F(SchedulingTest, ALeavingWorkerMovesABoundedNumberOfEntitiesAtOnce) {
+  constexpr std::size_t kEntities = 15'000;
+  wire::Hello heir = attach(1);
+  for (std::size_t i = 0; i < kEntities; ++i) {
+    tell(std::to_string(i), "");
+    finish(5us);
+  }
+  heir.sender = 3;
+  send(heir, kClient + 1);
+  slow_hooks_ = true;
+  std::string leave;
+  wire::encode_offer(leave, {});
+  pass(node_, [&] { node_.plane->front().on_frame(kWorker, false, leave); });
+  for (int i = 0; i < 6; ++i) wait(5ms);
+  std::size_t moving = 0;
+  for (const auto& work : node_.plane->parts().entities.table.works())
+    moving += work->cell != nullptr ? 1 : 0;
+  EXPECT_GT(stopping_.entries.size(), 0U);
+  EXPECT_LT(moving, kEntities);
 }
 
 TEST_F(SchedulingTest, OneOverloadedEntityWorksAtCapacity) {
