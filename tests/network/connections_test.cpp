@@ -153,6 +153,31 @@ TEST_F(Connections, GossipFollowsANameThatMoves) {
   EXPECT_TRUE(hears(second));
 }
 
+TEST_F(Connections, GossipIsSelectedByItsFirstByte) {
+  GossipSockets own = GossipSockets::bind(context_, "tcp://127.0.0.1:0").value();
+  GossipSockets other = GossipSockets::bind(context_, "tcp://127.0.0.1:0").value();
+  // Frames keep their order, so one that has not come before `b` was withheld.
+  const auto gets = [&](const std::string& expected) {
+    std::string got;
+    return eventually([&] {
+      other.service(now());
+      other.publish("a");
+      other.publish("b");
+      for (Frame frame; own.receive(frame);) got += frame.to_string_view();
+      return got.ends_with(expected);
+    });
+  };
+  own.connect(NodeKey{1}, other.endpoint());
+  EXPECT_TRUE(gets("abab"));
+  own.set_topics("bc");
+  EXPECT_TRUE(gets("bbb"));
+  own.disconnect(NodeKey{1});
+  own.connect(NodeKey{1}, other.endpoint());
+  EXPECT_TRUE(gets("bbb"));
+  own.set_topics("");
+  EXPECT_TRUE(gets("abab"));
+}
+
 TEST_F(Connections, IPv6PortsHaveTheirUnixSocket) {
   if (!can_bind("::1")) GTEST_SKIP() << "this machine has no IPv6 loopback";
   Router router = bound("tcp://[::1]:0");

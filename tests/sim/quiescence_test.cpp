@@ -120,7 +120,20 @@ TEST_F(Quiescent, ABrokenLinkThatTheCoordinatorCannotSeeIsFound) {
   world_->block(3, 5);
   world_->block(5, 3);
   EXPECT_LT(time_until_members(0, kMachines - 1), 15s);
-  EXPECT_EQ(world_->node(5).lives, 2);
+  EXPECT_GT(world_->node(5).lives, 1);
+}
+
+TEST_F(Quiescent, ANodeThatWasRemovedWhileCutOffLearnsOfIt) {
+  WorldConfig patient = config();
+  patient.stable_after = 60s;
+  start(patient);
+  cut_off({6});
+  world_->down(0, 6);
+  run(10s);
+  ASSERT_EQ(quiescent(), kMachines - 1);
+  world_->heal();
+  run(5s);
+  EXPECT_EQ(world_->node(6).lives, 2);
 }
 
 TEST_F(Quiescent, AHiccupOfAnyNodeRaisesNoAlarm) {

@@ -34,7 +34,8 @@ struct WorldConfig {
   Breaks breaks;
   downing::Rules downing;
   std::uint32_t min_members = 1;
-  bool quiescent = false;  // a few nodes gossip as a large cluster does
+  Duration stable_after{};  // 0: by size
+  bool quiescent = false;   // a few nodes gossip as a large cluster does
   AutopilotOptions autopilot;
   bool invented_load = false;  // see invented_load.hpp; the autopilot then decides without delay
   bool hash_trace = false;     // costs a text per output

@@ -57,6 +57,7 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.hosts = announced(node);
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
   control.break_answer_unchecked = config_.breaks.answer_unchecked;
+  control.stable_after = config_.stable_after;
   if (config_.quiescent) control.small_cluster = 1;
   node.skips_answers = false;
   node.port = std::make_unique<NodePort>(*this, node);

@@ -87,7 +87,9 @@ void ControlPlane::on_message(Time now, NodeKey from, const ControlMessage& mess
 }
 
 void ControlPlane::on_traffic(Time now, NodeKey from) {
-  if (parts_->enter(now)) parts_->liveness.step(failure::Traffic{from});
+  if (!parts_->enter(now)) return;
+  parts_->liveness.step(failure::Traffic{from});
+  if (!takes_part(parts_->roster.set(), from)) parts_->quiescence.on_stranger();
 }
 
 void ControlPlane::on_link_lost(Time now, NodeKey node) {

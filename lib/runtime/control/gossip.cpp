@@ -157,7 +157,7 @@ std::vector<Repeat> Gossip::repeats() const {
 // one in each interval, for those that missed it. So its cost does not grow with the square of the
 // nodes.
 bool Gossip::list_is_due() const {
-  if (quiescence_.holds()) return false;  // all have the same
+  if (quiescence_.holds()) return false;  // all members have the same
   const MemberSet& set = roster_.set();
   const bool news = set.stamp.claimant == context_.self && set.stamp != published_.set.stamp;
   const std::uint64_t turns = std::max<std::uint64_t>(1, set.members.size());

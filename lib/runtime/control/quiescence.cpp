@@ -60,7 +60,7 @@ void Quiescence::on_heartbeat(const Heartbeat& heartbeat) {
 
 void Quiescence::review(bool has_strangers) {
   const Time now = context_.now;
-  std::string_view why = doubt(has_strangers);
+  std::string_view why = doubt(std::exchange(heard_stranger_, false) || has_strangers);
   all_heard_at_ = why.empty() ? confirmed_at() : Time{};
   const bool confirmed = all_heard_at_ != Time{} && now < all_heard_at_ + patience();
   if (holds_ && !confirmed && why.empty())

@@ -27,6 +27,8 @@ class Quiescence {
              const OwnTypes& own_types);
 
   void on_heartbeat(const Heartbeat& heartbeat);
+  // A node that was removed may not know it. It learns that from the list in full-rate digests.
+  void on_stranger() { heard_stranger_ = true; }
   // `has_strangers`: this node talks to one that is no member.
   void review(bool has_strangers);
   [[nodiscard]] Time next_deadline() const;
@@ -63,6 +65,7 @@ class Quiescence {
   std::map<NodeKey, Sender> senders_;  // members only
   Time doubts_until_{};
   Time all_heard_at_{};
+  bool heard_stranger_ = false;  // since the last review
   bool agrees_ = false;
   bool holds_ = false;
 };

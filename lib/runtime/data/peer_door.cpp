@@ -280,6 +280,7 @@ void PeerDoor::on_hello(std::uint32_t connection, const wire::Envelope& envelope
   }
   if (std::string text = objection(hello.node); !text.empty()) {
     context_.rare.hit(Mark::session_over);
+    if (links_.gone().contains(hello.node.key)) context_.listener->on_traffic(hello.node.key);
     return refuse(connection, Errc::stale_incarnation, std::move(text), kPeerRetryMs);
   }
   if (!make_room(hello.node.key)) {
