@@ -165,6 +165,9 @@ shardbus_seeds(expelled_while_sending --enqueue --seed 424726380 --seeds 1)
 # In this one a call that passes max_concurrency to avoid a deadlock has a tell behind it.
 shardbus_seeds(run_beyond_the_limit --versions --overload --seed 846810988267 --seeds 1)
 
+# In this one a shard returns to a worker of protocol 1.0 that has not finished releasing it.
+shardbus_seeds(return_during_release --seed 214140890836 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

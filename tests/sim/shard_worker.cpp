@@ -38,6 +38,8 @@ void ShardWorker::on_envelope(const wire::Envelope& envelope) {
 void ShardWorker::start_handlers() {
   if (!session_.leased()) return;
   for (auto& [id, entity] : entities_) {
+    // After a forced stop the node may send again, although this release is still open.
+    if (releasing_.contains(entity.shard)) continue;
     if (!entity.running && !entity.mailbox.empty()) start(entity);
   }
 }
