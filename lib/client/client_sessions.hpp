@@ -18,8 +18,8 @@
 #include "base/byte_lease.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
-#include "client/batch_hold.hpp"
 #include "client/receipts.hpp"
+#include "core/delivery/batch_hold.hpp"
 #include "core/delivery/close_handshake.hpp"
 #include "core/delivery/outbound_session.hpp"
 #include "shardbus/message.hpp"
@@ -243,7 +243,7 @@ class ClientSessions {
   std::map<std::uint64_t, Session> sessions_;  // by peer number
   std::map<NodeKey, Session*> by_node_;        // ready ones, one per node
   Session* last_ready_ = nullptr;              // one of by_node_
-  BatchHold hold_;
+  core::BatchHold hold_;
   bool locked_out_ = false;  // as last reported
   std::uint64_t peers_ = 0;
   std::uint64_t closed_ = 0;  // sessions that are no more

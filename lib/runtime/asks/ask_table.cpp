@@ -85,7 +85,7 @@ void AskTable::pass_back(NodeKey node, std::uint64_t slot, const ReplyView& repl
   AskOrigin& origin = ask->origin;
   count_ending(origin, reply);
   if (origin.session != 0) {  // nothing of this comes back here, as a callback may
-    sessions_.answer(origin.session, origin.opaque, reply);
+    sessions_.answer(origin.session, origin.opaque, reply, ask->target != context_.self());
     return asks_.drop(slot);
   }
   ReplyCallback callback = std::move(origin.callback);

@@ -178,7 +178,9 @@ void FrontDispatch::dispatch_ask(FrontSession& session, wire::Message& message,
     return;
   }
   const std::uint64_t client = session.wants_table ? session.sender : 0;
+  const std::uint64_t forwarded = context_.counted(Count::forwarded);
   router_.submit_ask(message, deadline, ask, client);
+  if (context_.counted(Count::forwarded) != forwarded) session.relayed.on_sent(context_.now, 1);
 }
 
 // --- tells under pressure ---

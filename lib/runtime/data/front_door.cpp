@@ -550,6 +550,7 @@ void FrontDoor::say_goodbye() {
 }
 
 void FrontDoor::end_sessions(std::string_view why) {
+  for (const auto& [number, session] : sessions_.all()) session->relayed.hurry();
   sessions_.flush();
   std::string frame;
   wire::encode_no_session(frame, static_cast<std::uint16_t>(Errc::no_session), why);

@@ -47,10 +47,12 @@ FrontSession& Sessions::open(std::uint32_t connection, bool delimited) {
 }
 
 [[gnu::noinline]] void Sessions::answer(std::uint64_t number, std::string_view opaque,
-                                        const ReplyView& reply) {
+                                        const ReplyView& reply, bool relayed) {
   FrontSession* session = find(number);
   if (session == nullptr) return context_.drop_reply("its caller has disconnected");
   --session->in_flight;
+  ++session->batch_answers;
+  if (relayed) session->relayed.on_reply();
   (void)begin(*session);
   wire::encode(session->batch, wire::Reply{{opaque, kNoNode, 0},
                                            static_cast<std::uint16_t>(reply.error),
@@ -162,7 +164,7 @@ void Sessions::commit(FrontSession& session) {
         behind_[session.number] = &session;
     }
     session.batch.clear();
-    session.batch_count = 0;
+    session.batch_count = session.batch_answers = 0;
     session.batch_states = 0;
   }
   while (!session.unsent.empty() && context_.wire->send_front(session.connection, session.delimited,
@@ -183,12 +185,19 @@ void Sessions::flush_dirty() {
     if (found == nullptr) continue;
     FrontSession& session = *found;
     const bool renewed = renew_credit(session);
+    if (session.batch_answers < session.batch_count || scope_ != DrainScope::none || closed_)
+      session.relayed.hurry();
+    if (session.relayed.holds(context_.now, session.batch_count, session.batch.size())) {
+      dirty_[later++] = session.number;
+      next_send_ = std::min(next_send_, session.relayed.until());
+      continue;
+    }
     flush_session(session);
     session.dirty = !renewed || !session.unsent.empty();
     if (!session.dirty) continue;
     dirty_[later++] = session.number;
     if (!session.unsent.empty() && context_.now - session.drained < kDraining) {
-      next_send_ = context_.now + milliseconds(1);
+      next_send_ = std::min(next_send_, context_.now + milliseconds(1));
     }
   }
   dirty_.resize(later);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/access/rate_limit.hpp"
+#include "core/delivery/batch_hold.hpp"
 #include "core/delivery/close_handshake.hpp"
 #include "core/delivery/credit.hpp"
 #include "core/delivery/pressed_targets.hpp"
@@ -82,7 +83,9 @@ struct FrontSession {
   std::uint32_t strikes = 0;  // envelopes over credit
   std::string batch;
   std::uint32_t batch_count = 0;
-  std::size_t last_begin = 0;  // where the newest envelope of the batch begins
+  std::uint32_t batch_answers = 0;  // of those; only they may be held
+  core::BatchHold relayed{64};      // for a burst of asks that other nodes answer
+  std::size_t last_begin = 0;       // where the newest envelope of the batch begins
   bool dirty = false;
   std::size_t batch_states = 0;  // bytes of entity states in the batch
   struct Unsent {
@@ -152,7 +155,8 @@ class Sessions {
                   std::string_view text);
 
   // --- by session number; nothing happens if it has ended ---
-  void answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply);
+  void answer(std::uint64_t number, std::string_view opaque, const ReplyView& reply,
+              bool relayed = false);
   void on_fence_ok(const wire::FenceOk& answer);
   void send_raw(std::uint64_t number, std::string_view envelope);
   // On a testing node, to a worker with the feature.

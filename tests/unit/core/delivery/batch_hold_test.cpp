@@ -1,8 +1,8 @@
-#include "client/batch_hold.hpp"
+#include "core/delivery/batch_hold.hpp"
 
 #include <gtest/gtest.h>
 
-namespace shardbus::client {
+namespace shardbus::core {
 namespace {
 
 class BatchHoldTest : public testing::Test {
@@ -46,4 +46,4 @@ TEST_F(BatchHoldTest, EmptyFullAndHurriedBatchesAreNotHeld) {
 }
 
 }  // namespace
-}  // namespace shardbus::client
+}  // namespace shardbus::core
