@@ -69,7 +69,7 @@ def test_a_digest_has_the_elements_of_its_table(pair, connect):
     assert {hosted[0] for hosted in digest[12]} == {"counter", "kv", "echo"}
     assert digest[17][:4] == ["east", ["gpu"], 1, status["version"]]
     assert sorted(digest[17][4]) == ["close", "durable", "enqueue", "healing", "lifecycle", "load",
-                                     "partitions", "servers", "values"]
+                                     "partitions", "quiescence", "servers", "values"]
 
 
 def test_a_message_for_another_owner_is_forwarded_and_reported(pair, connect):

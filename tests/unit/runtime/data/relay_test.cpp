@@ -15,6 +15,7 @@ class RelayTest : public TwoPlanesTest {
     b_owns();
     wire::Hello hello;
     hello.sender = 5;
+    hello.max_batch = wire::kBatchMax;
     std::string frame;
     wire::encode(frame, hello);
     from_client(frame);
