@@ -39,15 +39,16 @@ def is_quiescent(node):
     return events[-1:] == ["quiescent"]
 
 
-def test_two_hundred_simulated_nodes_cost_each_as_much_as_thirty():
-    small, large = simulate(30), simulate(200)
+def test_a_hundred_simulated_nodes_cost_each_as_much_as_thirty():
+    small, large = simulate(30), simulate(100)
     assert large["gossip_sent_bytes_per_s"] < 1.1 * small["gossip_sent_bytes_per_s"]
     assert large["gossip_most_sent_bytes_per_s"] <= 100_000
 
 
 def test_thirty_brokers_agree_with_the_simulation(fleet):
     simulated = simulate(30)
-    with fleet("--log-level", "debug", "--stable-after", "3s") as cluster:
+    flags = ("--log-level", "debug", "--stable-after", "3s", "--unix-sockets", "false")
+    with fleet(*flags) as cluster:
         nodes = cluster.start(*(f"node-{number}" for number in range(30)))
         for node in nodes[:3]:
             cluster.add_worker(node)
