@@ -115,6 +115,13 @@ def test_the_timeout_covers_all_attempts(node):
     assert 2 <= len(node.messages) <= 4
 
 
+def test_a_retry_that_expires_does_not_hide_the_overload(node):
+    with pytest.raises(Overloaded):
+        ask(node, Overloaded, shardbus.Expired, retry=RetryPolicy(max_attempts=2))
+    with pytest.raises(shardbus.Expired):
+        ask(node, shardbus.Expired, shardbus.Expired, retry=RetryPolicy(max_attempts=2))
+
+
 def test_a_later_refusal_does_not_hide_an_uncertain_attempt(node):
     with pytest.raises(UnknownOutcome, match="overloaded"):
         ask(node, UnknownOutcome, Overloaded, retry=RetryPolicy(max_attempts=2))

@@ -12,8 +12,10 @@ from .. import behaviour, checks, clock, wire
 from ..call import Call, cannot_deduplicate
 from ..error_table import (
     Cancelled,
+    Expired,
     InvalidArgument,
     NoSuchMethod,
+    Overloaded,
     OperationConflict,
     Rejected,
     Stopped,
@@ -112,6 +114,7 @@ class RetriedAsk:
         self._attempts_left = policy.max_attempts or math.inf
         self._backoff = min(policy.backoff, policy.backoff_max)
         self._uncertain: ShardbusError | None = None  # of an attempt that may have taken effect
+        self._refusal: Overloaded | None = None
 
     def attempt(self) -> Call:
         limit = self._policy.attempt_timeout
@@ -128,6 +131,8 @@ class RetriedAsk:
             return
         if error.may_have_happened:
             self._uncertain = error
+        elif isinstance(error, Overloaded):
+            self._refusal = error
         self._failed(error)
 
     def _failed(self, error: ShardbusError) -> None:
@@ -171,6 +176,8 @@ class RetriedAsk:
 
     def _give_up(self, error: ShardbusError) -> None:
         """The last error must not claim that nothing happened if an earlier attempt may have."""
+        if isinstance(error, Expired) and self._refusal is not None:
+            error = self._refusal  # waiting for it used up the time, and it says when to try again
         if self._uncertain is not None and not error.may_have_happened:
             cause = error.cause
             error = UnknownOutcome(f"an attempt may have taken effect ({self._uncertain}), and "
