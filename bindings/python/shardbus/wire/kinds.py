@@ -104,6 +104,7 @@ class Kind(enum.IntEnum):
     TABLE_DELTA = 63
     PARTITION = 64
     PARTITIONED = 65
+    HEARTBEAT = 66
     RESTORE = 70
     RELEASE = 71
     RELEASED = 72
