@@ -18,7 +18,7 @@ shardbus_add_trainer()
 get_property(modules GLOBAL PROPERTY SHARDBUS_OBJECT_MODULES)
 # No message passes these units, so they are optimised less. They are linked last, because the
 # linker keeps the first copy of each template.
-foreach(unit IN ITEMS shardbus_control shardbus_admin shardbus_access_file)
+foreach(unit IN ITEMS shardbus_control shardbus_admin shardbus_access_file shardbus_release)
   target_compile_options(${unit} PRIVATE $<$<CONFIG:Release>:-O1>)
   list(REMOVE_ITEM modules ${unit})
   list(APPEND modules ${unit})

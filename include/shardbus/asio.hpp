@@ -1,4 +1,4 @@
-// Calls as asio operations, for any completion token. lib/docs/calling.md has an example.
+// Calls as asio operations, for any completion token. lib/docs/cpp/calling.md has an example.
 //
 // It needs standalone asio 1.20 or later. For Boost.Asio of Boost 1.77 or later, define
 // SHARDBUS_USE_BOOST_ASIO in the whole program.
@@ -22,6 +22,7 @@
 #endif
 
 #include "shardbus/entity_ref.hpp"
+#include "shardbus/typed_ref.hpp"
 
 namespace shardbus {
 
@@ -102,6 +103,30 @@ template <class M, class Token>
 auto async_enqueue(const EntityRef& entity, std::string_view method, const M& message,
                    Token&& token) {
   return async_enqueue(entity, method, message, kDefaultAskTimeout, std::forward<Token>(token));
+}
+
+// The same for a TypedRef, whose messages know their method and reply.
+template <class R = detail::AsDefined, class T, class M, class Token>
+auto async_ask(const TypedRef<T>& entity, const M& message, milliseconds timeout, Token&& token) {
+  using Call = detail::TypedCall<T, M, R>;
+  return async_ask<typename Call::Reply>(Call::address(entity.untyped()), Call::kMethod.name,
+                                         Call::checked(message), timeout,
+                                         std::forward<Token>(token));
+}
+template <class R = detail::AsDefined, class T, class M, class Token>
+auto async_ask(const TypedRef<T>& entity, const M& message, Token&& token) {
+  return async_ask<R>(entity, message, kDefaultAskTimeout, std::forward<Token>(token));
+}
+template <class T, class M, class Token>
+auto async_enqueue(const TypedRef<T>& entity, const M& message, milliseconds timeout,
+                   Token&& token) {
+  using Call = detail::TypedCall<T, M>;
+  return async_enqueue(entity.untyped(), Call::kMethod.name, Call::checked(message), timeout,
+                       std::forward<Token>(token));
+}
+template <class T, class M, class Token>
+auto async_enqueue(const TypedRef<T>& entity, const M& message, Token&& token) {
+  return async_enqueue(entity, message, kDefaultAskTimeout, std::forward<Token>(token));
 }
 
 // As Watch::next. The watch must outlive the operation. A terminal cancellation closes it.

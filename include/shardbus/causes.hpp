@@ -22,6 +22,8 @@ inline constexpr std::string_view kCauseNodeStopped = "node_stopped";
 // invalid_argument: an index, constraint or trigger of the database refused the call's changes.
 // store_unavailable: it refused the changes of several calls to this entity, or of a hook.
 inline constexpr std::string_view kCauseRowRefused = "row_refused";
+// expired, recovery_failed: no host runs a release that can take the message or load the entity.
+inline constexpr std::string_view kCauseNoRelease = "no_release";
 
 namespace detail {
 

@@ -29,6 +29,11 @@ class SHARDBUS_EXPORT Client {
   ~Client();
 
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const;
+  // The same for a class with a definition; see define.hpp.
+  template <class T>
+  [[nodiscard]] TypedRef<T> entity(std::string id) const {
+    return {messenger(), std::move(id)};
+  }
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const;
   // The stored views of a durable type. Nothing is sent before the first row is read.
   [[nodiscard]] ViewRows query(std::string type, ViewQuery which = {}) const {

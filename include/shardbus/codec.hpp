@@ -4,7 +4,8 @@
 // map). A struct without fields is an empty map: `struct Get {};`, with or without
 // MSGPACK_DEFINE_MAP(). A nil or empty payload gives a value-initialised message, so that
 // `ask("get")` of a language without the type works. Floats stay floats. Limits: 64 Ki elements per
-// array or map, depth 32. lib/docs/values.md lists the further types, such as times and variants.
+// array or map, depth 32. lib/docs/entities/values.md lists the further types, such as times and
+// variants.
 #pragma once
 
 #include <exception>

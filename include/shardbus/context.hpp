@@ -49,6 +49,11 @@ class SHARDBUS_EXPORT Context {
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const {
     return {messenger_of_turn(), std::move(type), std::move(id)};
   }
+  // The same for a class with a definition; see define.hpp.
+  template <class T>
+  [[nodiscard]] TypedRef<T> entity(std::string id) const {
+    return {messenger_of_turn(), std::move(id)};
+  }
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const { return via_; }
   // --- for `co_await` in a Task ---
 

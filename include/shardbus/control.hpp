@@ -59,7 +59,7 @@ struct ClusterNodeStats {
   std::uint64_t sessions = 0;
   std::uint64_t pending_asks = 0;
   std::vector<EntityTypeStats> types;
-  std::map<std::string, std::uint64_t> counters;  // bin/docs/monitoring.md
+  std::map<std::string, std::uint64_t> counters;  // lib/docs/observe/monitoring.md
 };
 
 // Made by Node::control or Client::control. No call starts an entity.

@@ -1,5 +1,5 @@
 // Several PostgreSQL databases for one cluster: the directory that maps shards to them, and the
-// moves that change it. bin/docs/databases.md is the operator's guide.
+// moves that change it. lib/docs/database/databases.md is the operator's guide.
 #pragma once
 
 #include <algorithm>

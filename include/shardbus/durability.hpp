@@ -1,4 +1,4 @@
-// Settings of durable and remembered entities. lib/docs/durability.md is the guide.
+// Settings of durable and remembered entities. lib/docs/state/durability.md is the guide.
 #pragma once
 
 #include <chrono>

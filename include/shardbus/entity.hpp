@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "shardbus/codec.hpp"
+#include "shardbus/description.hpp"
 #include "shardbus/entity_ref.hpp"
 #include "shardbus/factory.hpp"
 #include "shardbus/methods.hpp"
@@ -28,6 +29,7 @@
 #include "shardbus/typed/event_kinds.hpp"
 #include "shardbus/typed/hooks.hpp"
 #include "shardbus/typed/state.hpp"
+#include "shardbus/typed/type_outline.hpp"
 #include "shardbus/typed/view.hpp"
 #include "shardbus/values/patcher.hpp"
 
@@ -244,6 +246,10 @@ void note_repeated_names(const std::vector<Dispatch<T>>& methods,
   }
 }
 
+// It is in define.hpp, which any class with a definition has included.
+template <class T, class Factory>
+EntityType type_from_definition(TypeOptions options, Factory factory);
+
 }  // namespace detail
 
 // Describes entity type `name`, run by the T that `factory` makes, with the given methods.
@@ -268,6 +274,10 @@ EntityType entity_type(std::string name, TypeOptions options, Factory factory,
     }
     return std::make_unique<detail::TypedEntity<T>>(shared, *make, context);
   };
+  type.create = detail::DescribedFactory{std::move(type.create),
+                                         {methods.name...},
+                                         {},
+                                         detail::outline_of_type<T, detail::BindingOf<M>...>()};
   for (const detail::Dispatch<T>& method : shared->methods) {
     const MethodOptions& how = method.options;
     if (how.waits || how.cancellable || how.access != MethodAccess::exclusive)

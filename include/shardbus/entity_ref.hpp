@@ -17,6 +17,9 @@
 
 namespace shardbus {
 
+template <class T>
+class TypedRef;  // see define.hpp
+
 namespace detail {
 
 template <class R>
@@ -158,7 +161,7 @@ class EntityRef {
   }
 
   // Stores the message, and waits until it is committed, even if the type has no worker now. It is
-  // then handled once and in order, or becomes a dead letter; see lib/docs/stored-tells.md.
+  // then handled once and in order, or becomes a dead letter; see lib/docs/state/stored-tells.md.
   // Errors: as `ask`; mailbox_full (its queue is full), config_mismatch (there is no store),
   // version_mismatch (a node is too old).
   template <class M = msgpack::type::nil_t>

@@ -1,4 +1,5 @@
-// The HTTP gateway: calls, live reads and queries as JSON. bin/docs/gateway.md is the manual.
+// The HTTP gateway: calls, live reads and queries as JSON. lib/docs/frontend/gateway.md is the
+// manual.
 // Link `shardbus::http`, from `find_package(shardbus COMPONENTS http)`.
 #pragma once
 
@@ -36,6 +37,17 @@ struct GatewayOptions {
 
 inline constexpr milliseconds kDefaultGatewayLinger{1000};
 
+// Further options. They stand apart so that programs linked with 0.3.0 keep running.
+struct GatewayDeployment {
+  // When it closes, it keeps idle connections until no request has come for so long.
+  milliseconds linger = kDefaultGatewayLinger;
+  // Addresses, or networks such as "10.0.0.0/8", whose X-Forwarded headers are believed.
+  std::vector<std::string> trusted_proxies{};
+  // The text of a 500 goes to the log instead of the caller. For a defined type it always does.
+  bool withhold_errors = false;
+  std::vector<std::string> private_files{};  // never served, even if they are inside `files`
+};
+
 // Ownership: move-only. The destructor ends open requests and streams, within a second; call
 // `leave` or `close` first to finish them. It may outlive its node, and then answers 503.
 // Threads: any. Has one of its own, which may run the node's inline handlers as any caller may. Do
@@ -44,12 +56,14 @@ class SHARDBUS_EXPORT Gateway {
  public:
   // Errors: address_in_use, exhausted, and those of `check`.
   static Result<Gateway> start(const Node& node, GatewayOptions options);
-  // When it closes, it keeps idle connections until no request has come for `linger`.
   static Result<Gateway> start(const Node& node, GatewayOptions options, milliseconds linger);
+  static Result<Gateway> start(const Node& node, GatewayOptions options,
+                               GatewayDeployment deployment);
   // Checks the options and their files without opening the port. Errors: bad_address,
   // invalid_argument, config_mismatch (built without toml++). The cause is the option's
   // name, and the text starts with it.
   static Status check(const GatewayOptions& options);
+  static Status check(const GatewayOptions& options, const GatewayDeployment& deployment);
   Gateway(Gateway&&) noexcept;
   Gateway& operator=(Gateway&&) noexcept;
   ~Gateway();

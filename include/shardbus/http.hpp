@@ -44,6 +44,9 @@ class SHARDBUS_EXPORT OtlpExporter {
  public:
   // Does not connect yet. Errors: invalid_argument (names the header), and those of `check`.
   static Result<OtlpExporter> start(OtlpOptions options);
+  // With further attributes of the resource. They replace the exporter's own, except service.name.
+  static Result<OtlpExporter> start(OtlpOptions options,
+                                    std::map<std::string, std::string> resource);
   // Errors: bad_address.
   static Status check(const std::string& endpoint);
 

@@ -1,5 +1,5 @@
 // A map for large durable states: a commit writes only its changed entries. See
-// lib/docs/large-states.md.
+// lib/docs/state/large-states.md.
 #pragma once
 
 #include <list>

@@ -73,7 +73,7 @@ class SHARDBUS_EXPORT Messenger {
  public:
   virtual ~Messenger() = default;
   // Hands a one-way message over; does not wait for it to be handled. Once accepted, it is
-  // delivered while its way is healthy; lib/docs/guarantees.md lists the exceptions.
+  // delivered while its way is healthy; lib/docs/entities/guarantees.md lists the exceptions.
   // Errors: too_large, invalid_argument, overloaded (had no effect; tell it again later), stopped.
   virtual Status tell(const Outgoing& message) = 0;
   // Sends and calls back exactly once: with the reply, or with an error, at the deadline at latest.

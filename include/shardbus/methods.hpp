@@ -43,6 +43,12 @@ struct BindingOf : Binding<M, false, false> {};
 template <class M, bool Batch, bool Strict>
 struct BindingOf<Binding<M, Batch, Strict>> : Binding<M, Batch, Strict> {};
 
+// It is from define.hpp, so it names its reply and decodes its messages itself.
+template <class B>
+concept DefinedBinding = requires {
+  typename B::Reply;
+};
+
 }  // namespace detail
 
 // One bound method of T; made by `on<M>(name)` or `on_batch<M>(name)`.
@@ -109,6 +115,12 @@ Result<typename B::Message> decode_message(std::optional<msgpack::zone>& zone,
     if (Status keys = check_keys(payload, pack(*copy)); !keys) return keys;
   }
   return unpack_into<typename B::Message>(zone, payload);
+}
+
+template <DefinedBinding B>
+Result<typename B::Message> decode_message(std::optional<msgpack::zone>& zone,
+                                           std::string_view payload) {
+  return B::decode(zone, payload);
 }
 
 template <class T, class M>

@@ -19,7 +19,7 @@ namespace shardbus {
 //
 // Threads: all calls are safe from any; only those that wait (`wait_ready`, `leave`, `stop`, the
 // destructor) not from one that is inside a callback or handler: it would wait for itself.
-// lib/docs/process.md describes its own threads, signals and fork().
+// lib/docs/cpp/process.md describes its own threads, signals and fork().
 class SHARDBUS_EXPORT Node {
  public:
   // Binds the addresses, starts the threads, and begins to join; returns without waiting for that.
@@ -37,7 +37,17 @@ class SHARDBUS_EXPORT Node {
   // another shard count or placement), stopped. Without the type's role, or with `proxy`, the node
   // runs none of it.
   Status host(EntityType type);
-  // The same for a C++ type: `node.host<Counter>("counter", on<Add>("add"), on<Get>("get"))`.
+  // The same for a class with a definition: `node.host<Wallet>()`. See `defined_type` in
+  // define.hpp for its defaults, and factory.hpp for `construct_with` and other factories.
+  template <class T, FactoryOf<T> Factory = ConstructorArguments<>>
+  Status host(TypeOptions options = {}, Factory factory = {}) {
+    return host(detail::type_from_definition<T>(std::move(options), std::move(factory)));
+  }
+  template <class T, FactoryOf<T> Factory>
+  Status host(Factory factory) {
+    return host(detail::type_from_definition<T>({}, std::move(factory)));
+  }
+  // The same for any C++ type: `node.host<Counter>("counter", on<Add>("add"), on<Get>("get"))`.
   template <class T, class... M>
   Status host(std::string name, Method<M>... methods) {
     return host(entity_type<T>(std::move(name), TypeOptions{}, std::move(methods)...));
@@ -83,6 +93,11 @@ class SHARDBUS_EXPORT Node {
 
   // Address of an entity anywhere in the cluster.
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const;
+  // The same for a class with a definition; see define.hpp.
+  template <class T>
+  [[nodiscard]] TypedRef<T> entity(std::string id) const {
+    return {messenger(), std::move(id)};
+  }
   // The untyped calls.
   [[nodiscard]] const std::shared_ptr<Messenger>& messenger() const;
   // The stored views of a durable type. Nothing is sent before the first row is read.
@@ -125,6 +140,7 @@ class SHARDBUS_EXPORT Node {
   class Impl;
 
  private:
+  friend class TestCluster;
   explicit Node(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
 };

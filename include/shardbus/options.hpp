@@ -28,8 +28,9 @@ using LogSink = std::function<void(LogLevel, std::string_view event, std::string
 // core, or wherever the system puts it.
 enum class ThreadPlacement : std::uint8_t { follow, none };
 
-// Which side of a cluster goes on when its nodes cannot hear each other; bin/docs/failures.md tells
-// what each policy keeps. lease_majority needs a PostgreSQL store.
+// Which side of a cluster goes on when its nodes cannot hear each other;
+// lib/docs/recover/failures.md tells what each policy keeps. lease_majority needs a PostgreSQL
+// store.
 enum class DowningPolicy : std::uint8_t {
   keep_majority,
   static_quorum,
@@ -41,8 +42,8 @@ enum class DowningPolicy : std::uint8_t {
 // `advise` only shows decisions, in `shardbusctl plan` and the log; `act` also carries them out.
 enum class AutopilotMode : std::uint8_t { off, advise, act };
 
-// Lets the cluster divide, merge and move its shards by itself (bin/docs/autopilot.md). Give all
-// nodes the same settings: those of the node that decides apply.
+// Lets the cluster divide, merge and move its shards by itself (lib/docs/scale/autopilot.md). Give
+// all nodes the same settings: those of the node that decides apply.
 struct AutopilotOptions {
   AutopilotMode mode = AutopilotMode::off;
   // How far above the mean a node or a database may be; 5..1000.
@@ -53,7 +54,8 @@ struct AutopilotOptions {
   milliseconds merge_after{60'000};
 };
 
-// For the tests of an application; <shardbus/testing.hpp> sets these (lib/docs/testing.md).
+// For the tests of an application; <shardbus/testing.hpp> sets these
+// (lib/docs/entities/testing.md).
 struct TestingOptions {
   // The node runs alone on a memory store. Its callers move the application's clock, and can make
   // it drop all memory.

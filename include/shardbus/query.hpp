@@ -1,4 +1,4 @@
-// Queries of the views of a durable type. See lib/docs/views.md.
+// Queries of the views of a durable type. See lib/docs/frontend/views.md.
 #pragma once
 
 #include <iterator>
@@ -22,8 +22,8 @@ struct ViewCondition {
       : field(std::move(name)), op(std::move(comparison)), value(pack(operand)) {}
 
   std::string field;
-  std::string op;     // = != < <= > >=
-  std::string value;  // one packed scalar
+  std::string op;     // = != < <= > >= in contains starts_with
+  std::string value;  // one packed scalar, or for `in` an array of them
 };
 
 struct ViewQuery {
@@ -51,6 +51,28 @@ struct ViewPage {
   std::string next;           // empty: this is the last page
 };
 
+namespace detail {
+
+template <class Rows>
+class RowIterator {
+ public:
+  explicit RowIterator(Rows& rows) : rows_(&rows), row_(rows.next()) {}
+  const Result<ViewRow>& operator*() const { return *row_; }
+  RowIterator& operator++() {
+    row_ = *row_ ? rows_->next() : std::nullopt;
+    return *this;
+  }
+  bool operator==(std::default_sentinel_t /*end*/) const { return !row_; }
+
+ private:
+  Rows* rows_;
+  std::optional<Result<ViewRow>> row_;
+};
+
+}  // namespace detail
+
+class FirstRows;
+
 // The result of a query, which is fetched page by page. A range `for` yields each
 // `Result<ViewRow>`, and ends after the first error.
 //
@@ -67,20 +89,10 @@ class SHARDBUS_EXPORT ViewRows {
   Result<ViewPage> next_page();
   std::optional<Result<ViewRow>> next();
 
-  class Iterator {
-   public:
-    explicit Iterator(ViewRows& rows) : rows_(&rows), row_(rows.next()) {}
-    const Result<ViewRow>& operator*() const { return *row_; }
-    Iterator& operator++() {
-      row_ = *row_ ? rows_->next() : std::nullopt;
-      return *this;
-    }
-    bool operator==(std::default_sentinel_t /*end*/) const { return !row_; }
+  // Ends after so many rows, and asks for no larger pages: `client.query(...).limit(10)`.
+  [[nodiscard]] FirstRows limit(std::uint64_t rows) &&;
 
-   private:
-    ViewRows* rows_;
-    std::optional<Result<ViewRow>> row_;
-  };
+  using Iterator = detail::RowIterator<ViewRows>;
   Iterator begin() { return Iterator(*this); }
   [[nodiscard]] std::default_sentinel_t end() const { return {}; }
 
@@ -92,4 +104,39 @@ class SHARDBUS_EXPORT ViewRows {
   bool ended_ = false;
 };
 
+// The first rows of a ViewRows, which it owns. Threads and errors are the same.
+class FirstRows {
+ public:
+  FirstRows(ViewRows rows, std::uint64_t count) : rows_(std::move(rows)), left_(count) {}
+
+  std::optional<Result<ViewRow>> next() {
+    if (left_ == 0) return std::nullopt;
+    std::optional<Result<ViewRow>> row = rows_.next();
+    if (row && *row) --left_;
+    return row;
+  }
+  detail::RowIterator<FirstRows> begin() { return detail::RowIterator(*this); }
+  [[nodiscard]] std::default_sentinel_t end() const { return {}; }
+
+ private:
+  ViewRows rows_;
+  std::uint64_t left_;
+};
+
+inline FirstRows ViewRows::limit(std::uint64_t rows) && {
+  if (rows < query_.page_size) query_.page_size = static_cast<std::uint32_t>(rows);
+  return {std::move(*this), rows};
+}
+
+namespace detail {
+
+// A condition as people write it, such as `free >= 10` or `tags contains new`. It borrows the text.
+struct ConditionText {
+  std::string_view field, op;
+  std::string_view value;  // JSON, or else text
+};
+// Errors: invalid_argument, whose text is only the remedy.
+SHARDBUS_EXPORT Result<ConditionText> split_condition(std::string_view text);
+
+}  // namespace detail
 }  // namespace shardbus

@@ -1,4 +1,4 @@
-// Keys, access rules, the audit log and limits. bin/docs/security.md is the manual.
+// Keys, access rules, the audit log and limits. lib/docs/deploy/security.md is the manual.
 //
 // Threads: all functions are safe from any. They read or write files, so keep them out of inline
 // handlers. No error text contains a secret key.

@@ -1,4 +1,4 @@
-// Backups of a cluster's stored data, as bin/docs/backup.md describes them.
+// Backups of a cluster's stored data, as lib/docs/database/backup.md describes them.
 //
 // Threads: safe from any; every function blocks. Memory use does not grow with the data.
 #pragma once

@@ -1,4 +1,4 @@
-// What an operator does to a PostgreSQL database; see bin/docs/database-failures.md.
+// What an operator does to a PostgreSQL database; see lib/docs/recover/database-failures.md.
 //
 // Except for detach_store, the calls work on the one database of `options.url`, whether or not
 // nodes are running.

@@ -1,5 +1,5 @@
 // `TestCluster`: a real node with a memory store and a clock that the test moves.
-// lib/docs/testing.md is the guide.
+// lib/docs/entities/testing.md is the guide.
 #pragma once
 
 #include <chrono>
@@ -25,19 +25,45 @@ struct TestClusterOptions {
 // Owns its node, and stops it when it is destroyed, after any handler that blocks has ended.
 //
 // Threads: any, but not from a handler or callback.
-// Errors: every call throws ResultError, so that a test cannot overlook one.
+// Errors: every call throws ResultError, so that a test cannot overlook one. Only the refusal of
+// a `deploy` is returned.
 class SHARDBUS_EXPORT TestCluster {
  public:
   explicit TestCluster(TestClusterOptions options = {});
 
-  // Both take what Node::host does.
+  // Sets the clock, which otherwise starts at the real time. It is cut to milliseconds.
+  // Errors: invalid_argument (a type is hosted already, or the year is not 1970 to 2159).
+  void start_at(std::chrono::system_clock::time_point time);
+
+  // These take what Node::host does.
   void host(EntityType type) { node_.host(std::move(type)).check(); }
   template <class T, class... Arguments>
   void host(std::string name, Arguments... arguments) {
     node_.host<T>(std::move(name), std::move(arguments)...).check();
   }
+  template <class T, FactoryOf<T> Factory = ConstructorArguments<>>
+  void host(TypeOptions options = {}, Factory factory = {}) {
+    node_.host<T>(std::move(options), std::move(factory)).check();
+  }
+  template <class T, FactoryOf<T> Factory>
+  void host(Factory factory) {
+    node_.host<T>(std::move(factory)).check();
+  }
+  // Replaces the hosted types of these names by another release, or goes back to an earlier one.
+  // The node stops in order and starts again with the same address, clock, stored data and other
+  // types. Entities that are not durable lose their state, and watches end; addresses stay valid.
+  //
+  // Returns what Node::host refuses, such as a renamed field (config_mismatch), and then changes
+  // nothing. Threads: no other call of the cluster or its node may run meanwhile.
+  [[nodiscard]] Status deploy(std::vector<EntityType> types);
+
   [[nodiscard]] EntityRef entity(std::string type, std::string id) const {
     return node_.entity(std::move(type), std::move(id));
+  }
+  // The same for a class with a definition; see define.hpp.
+  template <class T>
+  [[nodiscard]] TypedRef<T> entity(std::string id) const {
+    return {node_.messenger(), std::move(id)};
   }
   // For queries, and for the address that workers and clients connect to.
   [[nodiscard]] Node& node() { return node_; }

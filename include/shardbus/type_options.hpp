@@ -50,12 +50,13 @@ struct TypeOptions {
   // Active entities restart without a message after a move or crash, until they are passivated.
   bool remember = false;
   // For `entity_type<T>`: a handoff may not drop a field either, every member of a stored struct
-  // must be listed in its macro, and a member `state` is the whole state. See lib/docs/values.md.
+  // must be listed in its macro, and a member `state` is the whole state. See
+  // lib/docs/entities/values.md.
   bool strict_state = false;
   // Further roles that a node needs. Joined by commas, all roles have at most 64 bytes.
   std::vector<std::string> roles{};
   // Stores what the entity's `view() const` returns with every change, for queries. Needs
-  // persistence. See lib/docs/views.md.
+  // persistence. See lib/docs/frontend/views.md.
   bool view = false;
 };
 

@@ -1,4 +1,5 @@
-// `Watch`: the result of a read-only method, now and whenever it changes. See lib/docs/watches.md.
+// `Watch`: the result of a read-only method, now and whenever it changes. See
+// lib/docs/frontend/watches.md.
 #pragma once
 
 #include <iterator>

@@ -58,6 +58,8 @@ class CancellingMessenger final : public Messenger, public ReplySource {
 
 // It goes beneath a retry policy, so that it cancels each attempt and each backoff.
 std::shared_ptr<Messenger> with_cancellation(std::shared_ptr<Messenger> via, std::stop_token stop) {
+  if (take_nil_refusal(via))
+    return refusing_nil(with_cancellation(std::move(via), std::move(stop)));
   if (auto id = take_operation(via))
     return with_operation(with_cancellation(std::move(via), std::move(stop)), std::move(*id));
   if (const auto cache = std::dynamic_pointer_cast<CachingMessenger>(via))

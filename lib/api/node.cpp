@@ -1,36 +1,10 @@
 #include "shardbus/node.hpp"
 
-#include <mutex>
-#include <thread>
-#include <vector>
-
-#include "api/inside.hpp"
-#include "runtime/node/node_core.hpp"
+#include "api/describe/type_description.hpp"
+#include "api/node_impl.hpp"
 #include "transport/seeds.hpp"
 
 namespace shardbus {
-
-class Node::Impl {
- public:
-  explicit Impl(std::shared_ptr<runtime::NodeCore> node) : core(std::move(node)), messenger(core) {}
-  ~Impl() {
-    if (!core->stopped() && runtime::NodeCore::inside_callback()) die_inside_callback("a Node");
-    core->stop();
-    std::unique_lock lock(mutex);
-    std::vector<std::thread> threads = std::move(leaves);
-    lock.unlock();
-    for (std::thread& thread : threads)
-      thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
-  }
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
-  [[nodiscard]] bool inherited() const { return core->inherited(); }
-
-  std::shared_ptr<runtime::NodeCore> core;
-  std::shared_ptr<Messenger> messenger;
-  std::mutex mutex;
-  std::vector<std::thread> leaves;  // guarded by mutex
-};
 
 Result<Node> Node::start(NodeOptions options) {
   auto core = runtime::NodeCore::start(std::move(options));
@@ -44,11 +18,11 @@ Node& Node::operator=(Node&&) noexcept = default;
 Node::~Node() = default;
 
 Status Node::host(EntityType type) {
-  return impl_->core->host(std::move(type));
+  return impl_->core->host(detail::with_description(std::move(type)));
 }
 
 Status Node::ensure_hosted(EntityType type) {
-  return impl_->core->host(std::move(type), /*may_repeat=*/true);
+  return impl_->core->host(detail::with_description(std::move(type)), /*may_repeat=*/true);
 }
 
 EntityRef Node::entity(std::string type, std::string id) const {

@@ -14,6 +14,9 @@ namespace shardbus::detail {
 std::optional<std::string> take_operation(std::shared_ptr<Messenger>& via);
 // Likewise for `with_retry`.
 std::optional<AskRetryPolicy> take_retry(std::shared_ptr<Messenger>& via);
+// Likewise for `refusing_nil`, which makes a nil reply an error.
+bool take_nil_refusal(std::shared_ptr<Messenger>& via);
+std::shared_ptr<Messenger> refusing_nil(std::shared_ptr<Messenger> via);
 
 // For a final class. It is much quicker than dynamic_cast, and callers may use it for each ask.
 template <class Wrapper>

@@ -1,8 +1,12 @@
 #include "shardbus/testing.hpp"
 
 #include <future>
+#include <thread>
 
 #include "api/admin_client.hpp"
+#include "api/describe/type_description.hpp"
+#include "api/node_impl.hpp"
+#include "api/switching_messenger.hpp"
 #include "wire/limits.hpp"
 #include "wire/writer.hpp"
 
@@ -26,6 +30,19 @@ Node start_for_testing(TestClusterOptions options) {
   return Node::start(std::move(node)).value();
 }
 
+// ZeroMQ closes the sockets of the stopped node on its own thread, and says nothing when it has.
+std::shared_ptr<runtime::NodeCore> start_successor_of(const runtime::NodeCore& stopped,
+                                                      const NodeOptions& options,
+                                                      milliseconds timeout) {
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  for (;; std::this_thread::sleep_for(milliseconds(1))) {
+    const auto successor = stopped.start_successor(options);
+    if (successor || successor.error().code() != Errc::address_in_use ||
+        std::chrono::steady_clock::now() >= until)
+      return successor.value();
+  }
+}
+
 std::future<Result<std::string>> send_control(Messenger& node, std::string_view method,
                                               std::string_view payload, milliseconds timeout) {
   std::promise<Result<std::string>> promise;
@@ -41,7 +58,44 @@ std::future<Result<std::string>> send_control(Messenger& node, std::string_view 
 }  // namespace
 
 TestCluster::TestCluster(TestClusterOptions options)
-    : timeout_(options.timeout), node_(start_for_testing(std::move(options))) {}
+    : timeout_(options.timeout), node_(start_for_testing(std::move(options))) {
+  node_.impl_->messenger = std::make_shared<detail::SwitchingMessenger>(node_.impl_->core);
+}
+
+void TestCluster::start_at(std::chrono::system_clock::time_point time) {
+  const std::int64_t ms = std::chrono::floor<milliseconds>(time.time_since_epoch()).count();
+  if (ms < 0) {
+    throw ResultError({Errc::invalid_argument, "the start time is " + std::to_string(-ms) +
+                                                   " ms before 1970; choose a later one"});
+  }
+  std::string request;
+  wire::Writer out(request);
+  out.map(1);
+  out.str("ms");
+  out.uint(static_cast<std::uint64_t>(ms));
+  control("test_start_at", request);
+}
+
+Status TestCluster::deploy(std::vector<EntityType> types) {
+  Node::Impl& node = *node_.impl_;
+  for (EntityType& type : types) {
+    if (std::ranges::count(types, type.name, &EntityType::name) > 1)
+      return {Errc::invalid_argument, "type " + type.name + " is listed twice; deploy one release"};
+    type = detail::with_description(std::move(type));
+    if (Status refusal = node.core->check_host(type); !refusal) return refusal;
+  }
+  for (EntityType& other : node.core->hosted()) {
+    if (std::ranges::count(types, other.name, &EntityType::name) == 0)
+      types.push_back(std::move(other));
+  }
+  const NodeOptions successor = node.core->options_of_successor();
+  const Status left = node.core->leave(timeout_);
+  node.core = start_successor_of(*node.core, successor, timeout_);
+  static_cast<detail::SwitchingMessenger&>(*node.messenger).switch_to(node.core);
+  for (EntityType& type : types) node.core->host(std::move(type)).check();
+  left.check();
+  return {};
+}
 
 void TestCluster::advance(milliseconds duration) {
   if (duration.count() < 0) {

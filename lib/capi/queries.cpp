@@ -6,7 +6,7 @@
 
 // NOLINTNEXTLINE(readability-identifier-naming): declared by the C header
 struct shardbus_rows {
-  shardbus::ViewRows unread;
+  shardbus::FirstRows unread;
   shardbus::ViewRow last{};
   shardbus_row shown{};  // points into `last`
 };
@@ -39,8 +39,9 @@ shardbus_errc shardbus_rows_open(shardbus_caller* caller, const shardbus_query* 
   return capi::guarded([&] {
     *capi::required(out, "out") = nullptr;
     const shardbus_query read = capi::read_sized(query, "query");
-    *out = new shardbus_rows{{capi::required(caller, "caller")->via,
-                              capi::required(read.type, "query.type"), capi::view_query_of(read)}};
+    shardbus::ViewRows all(capi::required(caller, "caller")->via,
+                           capi::required(read.type, "query.type"), capi::view_query_of(read));
+    *out = new shardbus_rows{std::move(all).limit(read.limit == 0 ? UINT64_MAX : read.limit)};
     return shardbus::Status();
   });
 }

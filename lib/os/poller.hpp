@@ -12,6 +12,7 @@ namespace shardbus::os {
 enum class Interest : std::uint32_t {
   none = 0,
   input = EPOLLIN,                     // reported for as long as there is some
+  output = EPOLLOUT,                   // likewise, while there is room for some
   hangup = EPOLLRDHUP | EPOLLONESHOT,  // the peer has closed its side; reported once
 };
 

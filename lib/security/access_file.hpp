@@ -1,4 +1,4 @@
-// Reads the TOML access file, which bin/docs/security.md describes.
+// Reads the TOML access file, which lib/docs/deploy/security.md describes.
 #pragma once
 
 #include <string>

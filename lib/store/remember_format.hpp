@@ -1,4 +1,4 @@
-// The bytes of a log of remembered ids (lib/docs/remember.md, "File format").
+// The bytes of a log of remembered ids (lib/docs/state/remember.md, "File format").
 #pragma once
 
 #include <cstddef>

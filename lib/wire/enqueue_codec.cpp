@@ -66,7 +66,9 @@ std::optional<EnqueueRequest> parse_enqueue_request(std::string_view payload) {
 std::string headers_for_receiver(std::string_view callers) {
   const bool has_operation = parse_headers(callers).operation.has_value();
   return select_headers({}, callers, [has_operation](std::string_view key) {
-    return key == "op" ? has_operation : !key.starts_with('$') || key == "$from";
+    return key == "op"
+               ? has_operation
+               : !key.starts_with('$') || key == "$from" || key == "$unset" || key == "$json";
   });
 }
 

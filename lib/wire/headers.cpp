@@ -80,6 +80,10 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.redeliver = value.bytes(kOperationBytesMax);
     } else if (key == "$interrupted") {
       out.interrupted = value.bytes(kHeadersBytesMax);
+    } else if (key == "$json") {
+      out.json = true;
+    } else if (key == "$unset") {
+      out.unset = bytes;
     } else if (key == "$undeclared") {
       out.undeclared = true;
     } else if (key == "$tries" && value.array() >= 3) {

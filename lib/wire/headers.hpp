@@ -42,6 +42,8 @@ struct Headers {
   // Set for a dead letter that is sent again: another operation id that it may have run under.
   std::optional<std::string_view> redeliver;
   std::string_view interrupted;  // DURABLE.md
+  std::string_view unset;        // raw map; this and the next: RELEASES.md
+  bool json = false;
 };
 
 // A handler that waits for the message, directly or through the later links.

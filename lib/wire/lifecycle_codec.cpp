@@ -79,6 +79,8 @@ bool read_deployment_key(Cursor& in, std::string_view key, Behaviour& out) {
   } else if (key == "handlers") {
     read_list(in, kBatchMax, out.handlers.emplace(),
               [&](std::string& name) { name = in.text(kMethodBytesMax); });
+  } else if (key == "description") {
+    out.description = in.bytes(kPayloadBytesMax);
   } else if (key == "on_dead_letter") {
     out.lifecycle.on_dead_letter = in.text(kMethodBytesMax);
   } else if (key == "redelivery") {
@@ -181,7 +183,12 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   const bool trims = behaviour.durability.keep_events >= 0;
   out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0) +
           (behaviour.view ? 1 : 0) + (options.max_concurrency > 0 ? 1 : 0) +
-          (behaviour.deactivation_hook ? 1 : 0) + deployment_keys(behaviour));
+          (behaviour.deactivation_hook ? 1 : 0) + (behaviour.description.empty() ? 0 : 1) +
+          deployment_keys(behaviour));
+  if (!behaviour.description.empty()) {
+    out.str("description");
+    out.bin(behaviour.description);
+  }
   if (deployment_keys(behaviour) > 0) write_deployment_keys(out, behaviour);
   if (options.max_concurrency > 0) {
     out.str("max_concurrency");

@@ -36,8 +36,7 @@ std::optional<std::string_view> edit_of(std::string_view value) {
   return value.substr(type + 1);
 }
 
-// Cursor::raw has the depth limit of an envelope, which a state may exceed.
-std::string_view take_value(Cursor& in, std::uint64_t* edits = nullptr) {
+std::string_view take_counting(Cursor& in, std::uint64_t* edits) {
   const char* const begin = in.at();
   for (std::uint64_t left = 1; left > 0 && in.ok(); --left) {
     const std::string_view rest(in.at(), in.remaining());
@@ -181,6 +180,10 @@ bool walk_edits(const Versions& versions, std::string& out, int depth, const Res
 
 }  // namespace
 
+std::string_view take_value(Cursor& in) {
+  return take_counting(in, nullptr);
+}
+
 bool removes_entry(std::string_view patch) {
   bool removes = false;
   for (Cursor in(patch); in.ok() && in.remaining() > 0 && !removes;) {
@@ -197,7 +200,7 @@ bool removes_entry(std::string_view patch) {
 std::uint64_t count_edits(std::string_view value) {
   std::uint64_t edits = 0;
   Cursor in(value);
-  take_value(in, &edits);
+  take_counting(in, &edits);
   return edits;
 }
 

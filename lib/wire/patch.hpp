@@ -7,8 +7,12 @@
 #include <string_view>
 
 #include "shardbus/store_records.hpp"
+#include "wire/cursor.hpp"
 
 namespace shardbus::wire {
+
+// The next value. Cursor::raw has the depth limit of an envelope, which a state may exceed.
+std::string_view take_value(Cursor& in);
 
 // Also true for a patch of a later format, which the other functions refuse.
 bool is_patch(std::string_view event);

@@ -7,6 +7,17 @@ namespace shardbus::wire {
 
 namespace {
 
+// Like read_array, where `read_more` takes one further element if there is one.
+template <class Read, class ReadMore>
+void read_extended(Cursor& in, std::uint32_t items, Read read, ReadMore read_more) {
+  const std::uint32_t count = in.array();
+  if (count < items) return in.fail();
+  read();
+  if (count == items) return;
+  read_more();
+  in.skip(count - items - 1);
+}
+
 void read_profile(Cursor& in, Profile& out) {
   out.version = in.narrow<std::uint32_t>();
   if (in.take_nil()) return;
@@ -19,38 +30,51 @@ void read_profile(Cursor& in, Profile& out) {
 }  // namespace
 
 void write_workforce(Writer& out, const Workforce& workers) {
-  out.array(3);
+  out.array(workers.history == 0 ? 3 : 4);
   out.uint(workers.count);
   out.array(workers.profiles.size());
   for (const Profile& profile : workers.profiles) {
-    out.array(2);
+    out.array(profile.release == 0 ? 2 : 3);
     out.uint(profile.version);
-    if (!profile.methods) {
-      out.nil();
-      continue;
+    profile.methods ? out.array(profile.methods->size()) : out.nil();
+    if (profile.methods) {
+      for (const std::uint32_t hash : *profile.methods) out.uint(hash);
     }
-    out.array(profile.methods->size());
-    for (const std::uint32_t hash : *profile.methods) out.uint(hash);
+    if (profile.release != 0) out.uint(profile.release);
   }
   out.array(workers.unmet.size());
   for (const auto& [shard, need] : workers.unmet) {
-    out.array(3);
+    out.array(need.unable.empty() ? 3 : 4);
     out.uint(shard.value);
     out.uint(need.version);
     out.uint(need.method);
+    if (!need.unable.empty()) out.array(need.unable.size());
+    for (const std::uint64_t release : need.unable) out.uint(release);
   }
+  if (workers.history != 0) out.uint(workers.history);
 }
 
 void read_workforce(Cursor& in, Workforce& out) {
   const auto number = [&in] { return in.narrow<std::uint32_t>(); };
-  read_array(in, 3, [&] {
+  const auto profile = [&](Profile& one) {
+    read_extended(
+        in, 2, [&] { read_profile(in, one); }, [&] { one.release = in.uint(); });
+  };
+  const auto unmet = [&](UnmetNeed& one) {
+    const auto release = [&in](std::uint64_t& digest) { digest = in.uint(); };
+    read_extended(
+        in, 3,
+        [&] {
+          one = {ShardId{number()}, {number(), number()}};
+        },
+        [&] { read_list(in, 2 * Workforce::kProfilesMax, one.need.unable, release); });
+  };
+  const auto hosts = [&] {
     out.count = number();
-    read_list(in, Workforce::kProfilesMax, out.profiles,
-              [&](Profile& one) { read_array(in, 2, [&] { read_profile(in, one); }); });
-    read_list(in, Workforce::kUnmetMax, out.unmet, [&](UnmetNeed& one) {
-      read_array(in, 3, [&] { one = {ShardId{number()}, {number(), number()}}; });
-    });
-  });
+    read_list(in, Workforce::kProfilesMax, out.profiles, profile);
+    read_list(in, Workforce::kUnmetMax, out.unmet, unmet);
+  };
+  read_extended(in, 3, hosts, [&] { out.history = in.uint(); });
 }
 
 void write_process(Writer& out, const WorkerProcess& process) {

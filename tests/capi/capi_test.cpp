@@ -240,9 +240,9 @@ TEST_F(CApiReads, AWatchFollowsAReadOnlyMethod) {
 }
 
 TEST_F(CApiReads, AQueryFiltersAndSortsAcrossPages) {
-  for (const char* id : {"a", "bb", "ccc"}) EXPECT_EQ(call("kept", id, "append", id), id);
+  for (const char* id : {"a", "bb", "ccc", "dddd"}) EXPECT_EQ(call("kept", id, "append", id), id);
   shardbus_condition longer{"n", ">", bytes("\x01")};
-  const shardbus_query query{sizeof query, "kept", &longer, 1, "n", 1, 1, kPatienceMs};
+  const shardbus_query query{sizeof query, "kept", &longer, 1, "n", 1, 1, kPatienceMs, 2};
   shardbus_rows* rows = nullptr;
   ASSERT_EQ(shardbus_rows_open(caller, &query, &rows), shardbus_ok);
   std::vector<std::string> found;
@@ -250,7 +250,7 @@ TEST_F(CApiReads, AQueryFiltersAndSortsAcrossPages) {
        shardbus_rows_next(rows, &row) == shardbus_ok && row != nullptr;)
     found.push_back(text(row->id) + text(row->view));
   shardbus_rows_free(rows);
-  EXPECT_THAT(found, testing::ElementsAre("ccc\x81\xa1n\x03", "bb\x81\xa1n\x02"));
+  EXPECT_THAT(found, testing::ElementsAre("dddd\x81\xa1n\x04", "ccc\x81\xa1n\x03"));
   longer.value = bytes("\xa5z");
   EXPECT_EQ(shardbus_rows_open(caller, &query, &rows), shardbus_errc_invalid_argument);
 }

@@ -62,7 +62,7 @@ def plan(seconds, number, amount):
 
 
 def records(path):
-    """Reads an archive as bin/docs/backup.md describes it."""
+    """Reads an archive as lib/store/README.md describes it."""
     file = io.BytesIO(path.read_bytes())
     start = file.read(12)
     assert start == b"\x89SBBAK\r\n\0\0\0\1"

@@ -94,7 +94,7 @@ class Replicated(Database, contextlib.ExitStack):
         return replica
 
     def switch_to_green(self, green):
-        page = (SOURCE / "bin/docs/postgresql.md").read_text()
+        page = (SOURCE / "lib/docs/database/postgresql.md").read_text()
         sequences, read_only = re.findall(r"```sql(.*?)```", page, re.S)
         green.sql(sequences, self.url_of(green))
         self.server.sql(read_only.replace("shop", self._name))

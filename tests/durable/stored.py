@@ -43,7 +43,10 @@ class Database:
         self._sql("DROP SCHEMA IF EXISTS shardbus, public CASCADE; CREATE SCHEMA public")
 
     def count(self, table):
-        return int(self._sql(f"SELECT count(*) FROM shardbus.{table}")[0][0])
+        """Leaves out the rows in which the nodes keep their list of releases."""
+        own = " WHERE type NOT IN (SELECT type FROM shardbus.types WHERE name = '$releases')"
+        condition = own if table in ("entities", "states", "leases") else ""
+        return int(self._sql(f"SELECT count(*) FROM shardbus.{table}{condition}")[0][0])
 
     def events(self, type_name):
         rows = self._select("encode(id, 'escape'), revision, epoch, encode(data, 'hex')",

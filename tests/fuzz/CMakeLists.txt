@@ -65,5 +65,5 @@ shardbus_fuzz(access
 set(gateway gateway/from_json.cpp gateway/origins.cpp gateway/query.cpp gateway/to_json.cpp
     server/message.cpp text.cpp)
 list(TRANSFORM gateway PREPEND ../../lib/http/)
-shardbus_fuzz(gateway SOURCES ${gateway}
+shardbus_fuzz(gateway SOURCES ${gateway} ../../lib/api/condition_text.cpp
               LIBRARY base/errors.cpp transport/endpoint.cpp transport/ip_address.cpp wire/text.cpp)

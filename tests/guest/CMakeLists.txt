@@ -1,4 +1,5 @@
-# The library as a part of somebody else's process: lib/docs/process.md, and the binary interface.
+# The library as a part of somebody else's process: lib/docs/cpp/process.md, and the binary
+# interface.
 
 shardbus_test_host(guest_host host.cpp)
 shardbus_test_host(guest_http_host host.cpp)

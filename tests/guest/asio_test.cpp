@@ -8,6 +8,7 @@
 #include <asio/use_awaitable.hpp>
 #include <asio/use_future.hpp>
 #include <shardbus/asio.hpp>
+#include <shardbus/define.hpp>
 #include <shardbus/testing.hpp>
 
 namespace guest_asio_test {
@@ -59,6 +60,22 @@ struct Asio : testing::Test {
   shardbus::TestCluster cluster;
   shardbus::EntityRef tally = cluster.entity("tally", "a");
 };
+
+// A caller may define a type that is hosted without a definition.
+struct TypedTally {
+  static constexpr auto kDefinition = shardbus::define("tally", shardbus::method<int, int>("add"),
+                                                       shardbus::method<Hold, int>("hold"));
+};
+
+TEST_F(Asio, TypedCallsKnowTheirMethodAndCanBeCancelled) {
+  const auto typed = cluster.entity<TypedTally>("a").with_retry();
+  shardbus::async_enqueue(typed, 2, asio::use_future).get().value();
+  cluster.settle();
+  EXPECT_EQ(async_ask(typed, 3, asio::use_future).get().value(), 5);
+  async_ask(typed, Hold{}, 60s, token());
+  cancel.emit(asio::cancellation_type::terminal);
+  expect_outcome(Errc::cancelled);
+}
 
 asio::awaitable<int> add_and_follow(shardbus::EntityRef tally) {
   auto totals = tally.watch<int>("get");

@@ -1,4 +1,4 @@
-// A program that embeds a node, with one scenario for each statement of lib/docs/process.md.
+// A program that embeds a node, with one scenario for each statement of lib/docs/cpp/process.md.
 #include <sys/wait.h>
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-"""The statements of lib/docs/process.md."""
+"""The statements of lib/docs/cpp/process.md."""
 
 import os
 import re

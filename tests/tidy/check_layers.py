@@ -44,7 +44,7 @@ def rule_key(folder):
 def allowed(table, owner, target):
     if owner == target:
         return True
-    may = table["layers"][rule_key(owner)].split()
+    may = (table["layers"].get(owner) or table["layers"][rule_key(owner)]).split()
     return target in may or (target.startswith("core/") and "core/*" in may)
 
 

@@ -1,4 +1,5 @@
-// The C API: nodes, clients and entities, with payloads as bytes. lib/docs/c-api.md is the guide.
+// The C API: nodes, clients and entities, with payloads as bytes. lib/docs/cpp/c-api.md is the
+// guide.
 //
 // Errors: a function returns shardbus_ok or an error's number, and shardbus_last_error has the
 // details. A null argument that is not described as optional is invalid_argument. No C++ exception
@@ -101,7 +102,7 @@ void shardbus_buffer_free(shardbus_buffer* buffer);
 
 // --- watches and queries; both may outlive their node or client ---
 
-// Follows the result of a read-only method (lib/docs/watches.md).
+// Follows the result of a read-only method (lib/docs/frontend/watches.md).
 typedef struct shardbus_watch shardbus_watch;
 
 // Copies the type, id, method and payload. Nothing is sent before the first `next`.
@@ -122,11 +123,11 @@ void shardbus_watch_free(shardbus_watch* watch);
 
 typedef struct shardbus_condition {
   const char* field;     // such as "seats.free"
-  const char* op;        // = != < <= > >=
-  shardbus_bytes value;  // one MessagePack scalar
+  const char* op;        // = != < <= > >= in contains starts_with
+  shardbus_bytes value;  // one MessagePack scalar, or for `in` an array of them
 } shardbus_condition;
 
-// Of the stored views of a durable type (lib/docs/views.md). Only `type` is required.
+// Of the stored views of a durable type (lib/docs/frontend/views.md). Only `type` is required.
 typedef struct shardbus_query {
   size_t size;
   const char* type;
@@ -136,6 +137,7 @@ typedef struct shardbus_query {
   uint32_t descending;
   uint32_t page_size;   // 1 to 1000 rows; default 1000
   uint64_t timeout_ms;  // for each page; default 5000
+  uint64_t limit;       // of all pages together; 0: none
 } shardbus_query;
 
 typedef struct shardbus_row {
@@ -169,7 +171,7 @@ typedef struct shardbus_client_options {
   size_t size;
   const char* nodes;  // comma-separated addresses; default 127.0.0.1:7400
   const char* cluster;
-  const char* client_key;  // paths, as in bin/docs/security.md
+  const char* client_key;  // paths, as in lib/docs/deploy/security.md
   const char* server_key;
   uint64_t connect_timeout_ms;  // default 5000
   shardbus_log_callback log;
@@ -191,7 +193,7 @@ shardbus_errc shardbus_client_close(shardbus_client* client);
 
 typedef struct shardbus_node shardbus_node;
 
-// The fields are those of bin/docs/configuration.md.
+// The fields are those of lib/docs/deploy/configuration.md.
 typedef struct shardbus_node_options {
   size_t size;
   const char* cluster;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "shardbus/typed/hooks.hpp"
+#include "shardbus/values/outline.hpp"
 #include "shardbus/values/stored.hpp"
 
 namespace shardbus::detail {
@@ -78,6 +79,13 @@ EventKinds& event_kinds_of() {
   return *kKinds;
 }
 
+// Apart from the EventKinds, because older programs depend on the layout of an EventKind.
+template <class T>
+std::vector<EventOutline>& outlines_of_overloads() {
+  static auto* const kOutlines = new std::vector<EventOutline>();
+  return *kOutlines;
+}
+
 // NOLINTBEGIN(bugprone-branch-clone): the second condition needs the first to hold
 template <class T, class E>
 bool add_overload() {
@@ -92,6 +100,7 @@ bool add_overload() {
     return false;
   } else if constexpr ((Named<E> || std::is_enum_v<E>)&&!stored_name<E>().empty() &&
                        can_pack<E>()) {
+    outlines_of_overloads<T>().push_back({stored_name<E>(), outline_of_whole<E>()});
     return event_kinds_of<T>().add(event_kind<T, E>());
   } else {
     return event_kinds_of<T>().add({cpp_name<E>(), {}});

@@ -1,4 +1,5 @@
-// msgpack adaptors for the kinds in lib/docs/values.md that msgpack-cxx lacks or reads inexactly.
+// msgpack adaptors for the kinds in lib/docs/entities/values.md that msgpack-cxx lacks or reads
+// inexactly.
 // Include codec.hpp instead of this file.
 //
 // They are in msgpack's older namespaces, which the current one falls back on. So an adaptor that

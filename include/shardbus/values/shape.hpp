@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "shardbus/values/adaptors.hpp"
+#include "shardbus/values/field_lister.hpp"
 
 namespace shardbus::detail {
 
@@ -91,47 +92,10 @@ const Shape& shape_of() {
   return *kShape;
 }
 
-struct ByteCounter {
-  void write(const char* /*bytes*/, std::size_t size) { written += size; }
-  std::size_t written = 0;
-};
-
-// C++ cannot list the fields of a struct, but MSGPACK_DEFINE* hands each one to a packer. Code that
-// uses this one in any other way writes bytes, and is thereby known to be hand-written.
-class FieldLister : public msgpack::packer<ByteCounter> {
- public:
-  FieldLister(ByteCounter& counter, Shape& shape)
-      : msgpack::packer<ByteCounter>(counter), shape_(shape) {}
-
-  using msgpack::packer<ByteCounter>::pack_map;
-  using msgpack::packer<ByteCounter>::pack_array;
-  FieldLister& pack_map(std::same_as<std::size_t> auto) { return begin(Shape::Kind::record); }
-  FieldLister& pack_array(std::same_as<std::size_t> auto) { return begin(Shape::Kind::tuple); }
-
-  template <class T>
-  FieldLister& pack(const T& value) {
-    if (shape_.kind == Shape::Kind::record && !std::exchange(has_key_, !has_key_)) {
-      if constexpr (std::is_convertible_v<const T&, std::string_view>) key_ = value;
-    } else if (shape_.kind != Shape::Kind::opaque) {
-      shape_.add_field(key_, describe<T>(std::addressof(value)));
-      listed += sizeof(T) / sizeof(std::remove_all_extents_t<T>);  // NOLINT(bugprone-sizeof-*)
-    }
-    return *this;
-  }
-
-  std::size_t listed = 0;  // as initialisers: a C array takes one for each element
-
- private:
-  FieldLister& begin(Shape::Kind kind) {
-    if (shape_.kind != Shape::Kind::opaque) pack_nil();
-    shape_.kind = kind;
-    return *this;
-  }
-
-  Shape& shape_;
-  std::string_view key_;
-  bool has_key_ = false;
-};
+template <class T>
+void add_listed(Shape& record, std::string_view key, const T& value) {
+  record.add_field(key, describe<T>(std::addressof(value)));
+}
 
 template <bool OnlyEmpty>
 struct AnyMember {
@@ -170,7 +134,7 @@ concept FlatAggregate = std::is_aggregate_v<T> && !requires {
 template <class T>
 void describe_record(const T& sample, Shape& shape) {
   ByteCounter counter;
-  FieldLister lister(counter, shape);
+  FieldLister<Shape> lister(counter, shape);
   sample.msgpack_pack(lister);
   if (counter.written > 0) shape.kind = Shape::Kind::opaque;
   if (shape.kind == Shape::Kind::opaque) return;

@@ -1,22 +1,33 @@
 #include "base/model/behaviour.hpp"
 
 #include <set>
+#include "shardbus/description.hpp"
 #include "shardbus/entity.hpp"
 
 namespace shardbus {
 
+std::unique_ptr<Entity> detail::DescribedFactory::operator()(const Context& context) const {
+  return create(context);
+}
+
 Behaviour behaviour_of(const EntityType& type) {
   const TypeOptions& options = type.options;
-  return {options.lifecycle,
-          options.mailbox_messages,
-          type.methods,
-          type.hooks,
-          options.persistence,
-          options.durability,
-          options.remember,
-          0,
-          {},
-          options.view};
+  Behaviour behaviour{options.lifecycle,
+                      options.mailbox_messages,
+                      type.methods,
+                      type.hooks,
+                      options.persistence,
+                      options.durability,
+                      options.remember,
+                      0,
+                      {},
+                      options.view};
+  if (const auto* const described = type.create.target<detail::DescribedFactory>()) {
+    behaviour.version = options.durability.version;
+    behaviour.handlers = described->methods;
+    behaviour.description = described->description;
+  }
+  return behaviour;
 }
 
 std::string roles_of(const EntityType& type) {

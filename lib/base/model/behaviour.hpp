@@ -31,6 +31,7 @@ struct Behaviour {
   std::optional<std::vector<std::string>> handlers{};
   bool view = false;
   bool deactivation_hook = false;
+  std::string description{};  // packed; see lib/wire/RELEASES.md
 
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };

@@ -106,6 +106,8 @@ struct HostedType {
   // the number of hosts on each of those that could have any.
   std::vector<std::uint32_t> hosts_elsewhere = {};
   StoreContact contact = {};  // in a summary, only the timelines of the other members
+  // In a summary, the lowest Workforce::history that another host has named. That has the highest.
+  std::uint64_t oldest_history = 0;
   friend bool operator==(const HostedType&, const HostedType&) = default;
 };
 

@@ -1,4 +1,4 @@
-// What the node and its store need for a purge (bin/docs/purge.md).
+// What the node and its store need for a purge (lib/docs/database/purge.md).
 #pragma once
 
 #include "shardbus/store.hpp"

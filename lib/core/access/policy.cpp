@@ -12,14 +12,15 @@ namespace {
 // Every worker of a testing node sends the last.
 constexpr std::array kForEveryClient{"where", "deduplicates", "test_flushed"};
 // A method that is in neither list needs `admin`, so a new one is closed by default.
-constexpr std::array kMonitoring{"status",  "members", "shards",        "owners",
-                                 "load",    "plan",    "moves",         "history",
-                                 "stats",   "metrics", "store_status",  "store_types",
-                                 "workers", "latency", "database_plan", "flush_remembered"};
+constexpr std::array kMonitoring{"status",   "members",  "shards",        "owners",
+                                 "load",     "plan",     "moves",         "history",
+                                 "stats",    "metrics",  "store_status",  "store_types",
+                                 "workers",  "latency",  "database_plan", "flush_remembered",
+                                 "releases", "describe", "check_release"};
 constexpr std::array kAudited{
-    "down",        "order",        "repartition",        "give_up_queued",
-    "store_state", "store_events", "store_dead_letters", "store_remove_dead_letters",
-    "purge"};
+    "down",        "order",         "repartition",        "give_up_queued",
+    "store_state", "store_events",  "store_dead_letters", "store_remove_dead_letters",
+    "purge",       "retire_release"};
 
 template <class List>
 bool is_in(const List& list, std::string_view method) {

@@ -1,5 +1,5 @@
-// Decides which shards to divide, and which to merge again (bin/docs/autopilot.md). It only looks
-// at values; `Pilot` gathers those and carries the decisions out.
+// Decides which shards to divide, and which to merge again (lib/docs/scale/autopilot.md). It only
+// looks at values; `Pilot` gathers those and carries the decisions out.
 //
 // Invariants: it undoes only cuts that it made. A merged shard has at most half of the load that a
 // division needs, so a steady load leads to a map that stays. Loads are in seconds per second.

@@ -19,6 +19,7 @@ constexpr Duration kLook = std::chrono::seconds(1);
 
 bool same_host(HostedType a, const HostedType& b) {
   a.workers.unmet = b.workers.unmet;
+  a.workers.history = b.workers.history;
   return a == b;
 }
 

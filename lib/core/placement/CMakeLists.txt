@@ -1,4 +1,4 @@
-shardbus_module(control SOURCES release_book.cpp worker_shares.cpp
+shardbus_module(control SOURCES worker_shares.cpp
   least_shards.cpp level.cpp pinned.cpp planners.cpp
                                        rendezvous.cpp ring.cpp roles.cpp settle.cpp weighted.cpp
                                        zones.cpp custom.cpp load_aware.cpp)

@@ -59,7 +59,7 @@ struct WithinQueue {
   // later refusal would need to reach the caller.
   [[nodiscard]] bool is_hopeless(Duration notice) const {
     const bool too_far_back = expected_wait > 2 * left;
-    const Duration last_moments = waited / (refusing && too_far_back ? 8 : 32);
+    const Duration last_moments = waited / (refusing ? 8 : 32);
     return waited > left && left < notice + last_moments && (refusing || too_far_back);
   }
 

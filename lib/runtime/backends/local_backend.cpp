@@ -43,7 +43,37 @@ std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
   return std::allocate_shared<LocalTurn>(CachedAllocator<LocalTurn>(), entities_.table, shard);
 }
 
+// With one release there is no other node to wait for, so the entity itself refuses what it lacks.
+Pause LocalBackend::route(Work& work, Letter* letter) {
+  const TypeReleases& releases = *work.shard->kind.info->releases;
+  return releases.is_sole() ? Pause::none : route_among_releases(work, letter);
+}
+
+[[gnu::noinline]] Pause LocalBackend::route_among_releases(Work& work, Letter* letter) {
+  const TypeInfo& type = *work.shard->kind.info;
+  if (type.description == nullptr ||
+      (letter != nullptr && letter->traits.kind == LetterTraits::Kind::passivate))
+    return Pause::none;
+  const Profile& own = type.workers.profiles.front();
+  Need need = ReleaseNeeds::of_data(work);
+  std::optional<Missing> missing;
+  if (work.cell->phase() == core::Phase::inactive && !own.meets(need)) {
+    missing = ReleaseNeeds::missing_data(work, need, own, entities_.watchdog.peer_leaves());
+    if (!missing->expected && need.version > own.version) return Pause::none;  // it says why
+  } else if (letter != nullptr) {
+    need = ReleaseNeeds::with_message(std::move(need), work, *letter);
+    if (!own.meets({0, need.method, need.unable}))
+      missing = needs_.missing_for(work, *letter, need, own);
+  }
+  if (!missing) return Pause::none;
+  waits_.wait(work, letter, *missing, own.release);
+  return Pause::entity;
+}
+
 void LocalBackend::start(const std::shared_ptr<Turn>& turn) {
+  if (turn->shard->kind.info->releases->has_gaps() || has_adaptable_payload(*turn)) [[unlikely]]
+    narrow_payloads(*turn, routed_release(*turn->shard));
+  if (turn->state) narrow_state(*turn, routed_release(*turn->shard));
   if (!turn->letters.empty() && turn->letters.front()->traits.cancellable)
     as_local(*turn).cancellation() = std::stop_source();
   if (turn->durable) choose_scrutiny(context_, *turn);

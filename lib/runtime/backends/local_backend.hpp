@@ -7,16 +7,26 @@
 
 #include "runtime/backends/executor.hpp"
 #include "runtime/backends/local_turn.hpp"
-#include "runtime/entity/entity_runtime.hpp"
+#include "runtime/backends/release_waits.hpp"
 
 namespace shardbus::runtime {
 
 class LocalBackend final : public Backend {
  public:
   // `executor` may be null.
-  LocalBackend(DataContext& context, EntityRuntime& entities, Executor* executor)
-      : context_(context), entities_(entities), executor_(executor) {}
+  LocalBackend(DataContext& context, EntityRuntime& entities, ReleaseNeeds& needs,
+               ReleaseWaits& waits, Executor* executor)
+      : context_(context), entities_(entities), needs_(needs), waits_(waits), executor_(executor) {}
 
+  Pause check(EntityShard& shard) override {
+    const TypeReleases& releases = *shard.kind.info->releases;
+    return releases.holds_any_back() ? Pause::no_store : Pause::none;
+  }
+  Pause route(Work& work, Letter* letter) override;
+  std::uint64_t routed_release(const EntityShard& shard) override {
+    const release::DescriptionPtr& own = shard.kind.info->description;
+    return own == nullptr ? 0 : own->digest;
+  }
   Host& host(const Letter& /*letter*/) override { return entities_.table.own_host(); }
   // While a thread is idle, an entity can only be waiting for its own shard.
   std::uint64_t queue_of(const EntityShard& shard, std::string_view /*method*/) override {
@@ -54,11 +64,14 @@ class LocalBackend final : public Backend {
     std::coroutine_handle<> task;
   };
 
+  Pause route_among_releases(Work& work, Letter* letter);
   void post(LocalTurn& turn, std::uint64_t ticket, bool awaited);
   void after_step(LocalTurn& turn);
 
   DataContext& context_;
   EntityRuntime& entities_;
+  ReleaseNeeds& needs_;
+  ReleaseWaits& waits_;
   Executor* executor_;
   std::queue<Sleeper> in_order_;  // equal delays end in order, and need no heap
   std::priority_queue<Sleeper> sleepers_;

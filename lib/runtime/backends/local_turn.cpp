@@ -23,7 +23,7 @@ std::string caught_text() {
 struct LocalTurn::OwnedDelivery : Delivery {
   OwnedDelivery(LocalTurn& turn, const Letter& letter)
       : Delivery{letter.message().method,
-                 letter.message().payload,
+                 turn.payload_of(letter),
                  {turn.environment_.via, turn.environment_.context.messenger().get(),
                   letter.reply_address(turn.type_->node)},
                  &turn.environment_.context} {}

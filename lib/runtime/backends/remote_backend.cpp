@@ -13,11 +13,16 @@ Pause RemoteBackend::credit(const Worker& worker, const EntityShard& shard, std:
 }
 
 Pause RemoteBackend::check(EntityShard& shard) {
-  if (workers_.assign(shard) == nullptr) return Pause::no_host;
+  Worker* const home = workers_.assign(shard);
+  if (home == nullptr) return Pause::no_host;
+  const TypeInfo& type = *shard.kind.info;
+  if (type.releases->holds_any_back() &&
+      !type.releases->may_serve(home->profiles[type.index].release))
+    return Pause::no_store;
   return by_shard_.is_releasing(shard) ? Pause::no_credit : Pause::none;
 }
 
-Pause RemoteBackend::route(Work& work, const Letter* letter) {
+Pause RemoteBackend::route(Work& work, Letter* letter) {
   routed_ = router_.route(work, letter);
   if (routed_ == nullptr) return Pause::entity;
   if (letter == nullptr) return Pause::none;
@@ -32,7 +37,6 @@ void RemoteBackend::tick() {
   by_turn_.answer_fences().tick();
   workers_.tick();
   by_shard_.tick();
-  router_.tick();
   balancer_.tick();
 }
 
@@ -67,6 +71,9 @@ void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
     worker = workers_.assigned(*turn->shard);
   }
   if (!worker->lifecycle) return by_shard_.start(*worker, *turn);
+  const TypeInfo& type = *turn->shard->kind.info;
+  if (type.releases->has_gaps() || has_adaptable_payload(*turn)) [[unlikely]]
+    narrow_payloads(*turn, worker->profiles[type.index].release);
   Suspects::on_started(*worker, *turn);
   by_turn_.start(*worker, turn);
 }

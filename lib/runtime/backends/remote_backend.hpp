@@ -15,20 +15,25 @@ namespace shardbus::runtime {
 
 class RemoteBackend final : public Backend {
  public:
-  RemoteBackend(DataContext& context, Catalog& catalog, Sessions& sessions, EntityRuntime& entities)
+  RemoteBackend(DataContext& context, Catalog& catalog, Sessions& sessions, EntityRuntime& entities,
+                ReleaseNeeds& needs, ReleaseWaits& waits)
       : context_(context),
         catalog_(catalog),
         sessions_(sessions),
         entities_(entities),
         workers_(context, catalog, sessions, entities),
         by_turn_(context, sessions, entities, workers_),
-        by_shard_(context, sessions, entities, workers_) {}
+        by_shard_(context, sessions, entities, workers_),
+        router_(context, entities, workers_, needs, waits) {}
 
   Pause check(EntityShard& shard) override;
   bool may_batch(const EntityShard& shard, std::size_t bytes) override {
     return bytes <= wire::kPayloadBytesMax && credit(*routed_, shard, bytes) == Pause::none;
   }
-  Pause route(Work& work, const Letter* letter) override;
+  Pause route(Work& work, Letter* letter) override;
+  std::uint64_t routed_release(const EntityShard& shard) override {
+    return routed_->profiles[shard.kind.info->index].release;
+  }
   std::shared_ptr<Turn> make_turn(EntityShard& /*shard*/) override {
     return std::allocate_shared<Turn>(CachedAllocator<Turn>());
   }
@@ -85,7 +90,7 @@ class RemoteBackend final : public Backend {
   WorkerDirectory workers_;
   TurnProtocol by_turn_;
   ShardProtocol by_shard_;
-  WorkerRouter router_{context_, catalog_, entities_, workers_};
+  WorkerRouter router_;
   WorkerBalancer balancer_{context_, catalog_, entities_.table, workers_};
   Suspects suspects_{entities_};
   Worker* routed_ = nullptr;  // by the last `route`, which a turn with messages directly follows

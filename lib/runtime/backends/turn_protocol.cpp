@@ -1,7 +1,9 @@
 #include "runtime/backends/turn_protocol.hpp"
-#include "wire/calls_codec.hpp"
 
 #include <forward_list>
+
+#include "runtime/backends/release_needs.hpp"
+#include "wire/calls_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -25,6 +27,7 @@ void TurnProtocol::start(Worker& worker, const std::shared_ptr<Turn>& turn) {
     turn->resumes = false;
     turn->state = turn->cell->work->state.saved();
   }
+  if (turn->state) narrow_state(*turn, worker.profiles.at(turn->shard->kind.info->index).release);
   if (turn->state && !worker.transfer && turn->state->size() > wire::kPayloadBytesMax) {
     return entities_.turns.complete(*turn, TurnOutcome::inactive, kStateTooLargeForWorker);
   }
@@ -81,7 +84,8 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Turn
   for (const Letter& letter : turn.letters) {
     const wire::Message& message = letter.message();
     order.calls.push_back({entities_.calls.assign(letter.call.get(), worker.key()), message.method,
-                           workers_.time_left_ms(letter), message.headers, message.payload});
+                           workers_.time_left_ms(letter), message.headers,
+                           turn.payload_of(letter)});
     if (letter.trace != nullptr && letter.trace->span) {
       order.calls.back().headers = traced_headers.emplace_front(
           wire::with_new_parent(message.headers, letter.trace->traceparent));
@@ -312,6 +316,20 @@ std::string TurnProtocol::check_outbox(const Sent& sent, const Changes& changes)
   return {};
 }
 
+// A stored message has no caller who would see that its worker cannot take it.
+bool TurnProtocol::notes_misfit(const Turn& turn) {
+  const Letter& letter = *turn.letters.front();
+  if (!letter.traits.outbox || !letter.call || !letter.call->reply) return false;
+  const ReplyView reply = letter.call->reply->view();
+  if (reply.error != Errc::invalid_argument && reply.error != Errc::decode_failed &&
+      reply.error != Errc::no_such_method)
+    return false;
+  entities_.activations.failures().add(
+      turn.shard->kind.info->name, turn.method(),
+      {std::string(turn.cell->id()), reply.status().message(), context_.now});
+  return true;
+}
+
 void TurnProtocol::note_deferred(const Turn& turn) {
   for (const Letter& letter : turn.letters) {
     if (!letter.call || letter.call->slot == 0 || letter.traits.outbox) continue;
@@ -342,7 +360,8 @@ void TurnProtocol::complete(Worker& worker, Sent& sent, const wire::Completed::E
   worker.on_ended(turn);
   if (outcome == TurnOutcome::done && !worker.leaving) note_deferred(turn);
   if (turn.kind == Turn::Kind::invoke && has_run(outcome)) {
-    worker.meter.add(context_.now, turn.letters.size(), outcome == TurnOutcome::failed);
+    const bool failed = outcome == TurnOutcome::failed || notes_misfit(turn);
+    worker.meter.add(context_.now, turn.letters.size(), failed);
     if (report.elapsed) entities_.dispatcher.on_timed(turn, *report.elapsed);
     for (const Letter& letter : turn.letters) {
       if (letter.traits.outbox && !turn.durable && letter.call && letter.call->slot != 0)

@@ -62,6 +62,7 @@ class TurnProtocol {
   static std::string read_changes(Sent& sent, std::string_view data, Changes& changes);
   std::string check_outbox(const Sent& sent, const Changes& changes);
   std::string read_state(Sent& sent, std::optional<std::string_view> data, TurnResult& result);
+  bool notes_misfit(const Turn& turn);
   void note_deferred(const Turn& turn);
   void discard(const WorkerActivation& activation);
   bool falls_back(const Sent& sent, const TurnResult& result);

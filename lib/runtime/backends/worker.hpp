@@ -88,9 +88,10 @@ struct Worker {
   WorkerDrops drops;
   std::vector<std::uint64_t> unmoved;  // activations that its leave has yet to visit, oldest last
   std::map<std::string, Behaviour> behaviours;
-  std::set<std::uint32_t> types;                 // by TypeInfo::index
-  std::map<std::uint32_t, Profile> profiles;     // likewise, of every type that it has hosted
-  std::map<std::uint64_t, EntityShard*> shards;  // by EntityShard::key
+  std::set<std::uint32_t> types;              // by TypeInfo::index
+  std::map<std::uint32_t, Profile> profiles;  // likewise, of every type that it has hosted
+  std::map<std::uint32_t, release::DescriptionPtr> descriptions;  // likewise; may be null
+  std::map<std::uint64_t, EntityShard*> shards;                   // by EntityShard::key
 };
 
 }  // namespace shardbus::runtime

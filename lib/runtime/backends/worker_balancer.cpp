@@ -44,7 +44,8 @@ std::size_t WorkerBalancer::even_out(const TypeInfo& type) {
   // Other workers would drop an object before its state has been loaded elsewhere.
   const bool durable = table_.kind(type).durable != nullptr;
   std::erase_if(hosts, [durable](const Worker* one) { return !one->transfer && !durable; });
-  if (hosts.size() < 2 || !policy.enabled || type.local) return 0;
+  if (hosts.size() < 2 || !policy.enabled || type.local || type.releases->holds_any_back())
+    return 0;
   std::vector<placement::WorkerShare> shares;
   shares.reserve(hosts.size());
   for (const Worker* const host : hosts)

@@ -23,7 +23,10 @@ std::string WorkerDirectory::objection(const HostedType& offered,
   if (std::string text = catalog_.mismatch(*settings); !text.empty()) return text;
   if (behaviours != nullptr) {
     const Status valid = check_behaviour(behaviour);
-    return valid ? "" : "type " + offered.name + ": " + valid.text();
+    if (!valid) return "type " + offered.name + ": " + valid.text();
+    const Status release = catalog_.check_release(offered.name, behaviour);
+    if (!release) context_.listener->log(LogLevel::error, "worker.config_mismatch", release.text());
+    return release.text();
   }
   const TypeInfo* const type = catalog_.find(offered.name);
   if (type != nullptr && (type->splitting || !type->map().cuts.empty())) {
@@ -76,7 +79,11 @@ void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& off
   if (!worker.types.insert(type.index).second) return;
   hosts_[type.index].push_back(&worker);
   const Behaviour& declared = worker.behaviours[type.name];
-  worker.profiles[type.index] = Profile::of(declared.version, declared.handlers);
+  const release::DescriptionPtr description = release::description_of(declared).value();
+  if (description != nullptr) catalog_.warn_of_conflict(type, *description);
+  worker.descriptions[type.index] = description;
+  worker.profiles[type.index] =
+      Profile::of(declared.version, declared.handlers, description ? description->digest : 0);
   for (const std::string& method : declared.handlers.value_or(std::vector<std::string>{}))
     entities_.table.kind(type).methods.declare(method);
   catalog_.attach(type, *catalog_.with_storage(offered, declared));
@@ -86,6 +93,7 @@ void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& off
 }
 
 // The newest worker sets the behaviour. The others add the options of the methods that it lacks.
+// Where they differ in those of a method, WorkerRouter applies the chosen worker's.
 void WorkerDirectory::configure(const TypeInfo& type) {
   const std::vector<Worker*>& hosts = hosts_[type.index];
   if (hosts.empty() || type.local) return;
@@ -93,13 +101,16 @@ void WorkerDirectory::configure(const TypeInfo& type) {
   const Profile& newest = hosts.back()->profiles[type.index];
   const auto add_missing = [&newest](auto& into, const auto& from, auto name) {
     for (const auto& one : from) {
-      if (!newest.meets({0, method_hash(one.*name)}) &&
+      if (!newest.has_method(method_hash(one.*name)) &&
           std::ranges::count(into, one.*name, name) == 0)
         into.push_back(one);
     }
   };
+  EntityKind& kind = entities_.table.kind(type);
+  kind.mixed_flags = false;
   for (Worker* const host : hosts) {
     const Behaviour& other = host->behaviours[type.name];
+    kind.mixed_flags |= other.methods != hosts.back()->behaviours[type.name].methods;
     add_missing(merged.methods, other.methods, &MethodOptions::name);
     add_missing(merged.lifecycle.redelivery, other.lifecycle.redelivery, &Redelivery::method);
     merged.view |= other.view;
@@ -109,16 +120,30 @@ void WorkerDirectory::configure(const TypeInfo& type) {
   }
   merged.version = 0;
   merged.handlers.reset();
-  entities_.table.kind(type).worker_hooks = std::exchange(merged.deactivation_hook, false);
-  entities_.activations.configure(entities_.table.kind(type), std::move(merged));
+  merged.description.clear();
+  kind.worker_hooks = std::exchange(merged.deactivation_hook, false);
+  entities_.activations.configure(kind, std::move(merged));
+  for (Worker* const host : hosts) {
+    for (const MethodOptions& method : host->behaviours[type.name].methods) {
+      kind.overlaps |= method.access != MethodAccess::exclusive;
+      kind.reentrant |= method.access == MethodAccess::reentrant;
+    }
+  }
 }
 
 void WorkerDirectory::count_workers(std::uint32_t type) {
+  if (catalog_.at(type).local) return;
   Workforce& workforce = catalog_.at(type).workers;
   workforce.count = static_cast<std::uint32_t>(hosts_[type].size());
   workforce.profiles.clear();
+  std::vector<release::DescriptionPtr> descriptions;
   for (Worker* const host : hosts_[type]) workforce.add(host->profiles[type]);
-  catalog_.note_releases();
+  for (const auto& [session, worker] : workers_) {
+    const auto own = worker.descriptions.find(type);
+    if (own != worker.descriptions.end() && own->second != nullptr)
+      descriptions.push_back(own->second);
+  }
+  catalog_.note_hosts(catalog_.at(type), std::move(descriptions));
 }
 
 // A worker of release 0.2.0 declares no version, but names it in every change.
@@ -287,7 +312,11 @@ void WorkerDirectory::remove(Worker& worker) {
       if (survivor != nullptr && assigned(*shard) == nullptr) set_home(*shard, *survivor->worker);
     }
   }
-  for (const auto& [type, profile] : worker.profiles) configure(catalog_.at(type));
+  worker.descriptions.clear();
+  for (const auto& [type, profile] : worker.profiles) {
+    configure(catalog_.at(type));
+    count_workers(type);
+  }
   entities_.table.unpause(Pause::no_credit);
   for (const std::unique_ptr<Host>& pool : worker.pools) entities_.dispatcher.remove(*pool);
   workers_.erase(std::uint64_t{worker.session});
@@ -311,7 +340,8 @@ Worker* WorkerDirectory::assigned(const EntityShard& shard) const {
 Worker* WorkerDirectory::least_loaded(const EntityShard& shard, bool needs_lifecycle) {
   const std::uint32_t type = shard.kind.info->index;
   const auto load = [&](const Worker* worker) {
-    return std::tuple(needs_lifecycle && !worker->lifecycle, worker->spare,
+    const bool waits = !shard.kind.info->releases->may_serve(worker->profiles.at(type).release);
+    return std::tuple(needs_lifecycle && !worker->lifecycle, waits, worker->spare,
                       worker->shards_of(type));
   };
   if (hosts_[type].empty()) return nullptr;

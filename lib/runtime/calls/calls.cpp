@@ -113,11 +113,13 @@ void Calls::repeat(const Request& request, std::string_view operation, CallHisto
     std::vector<Caller>& waiting = first.open->repeats;
     std::erase_if(waiting, [this](const Caller& one) { return one.deadline <= context_.now; });
     if (waiting.size() < kRepeatsMax) return waiting.push_back(request.caller);
-    first.reply = {Errc::unknown_outcome, "the operation is still running; retry later"};
+    first.reply = {Errc::unknown_outcome,
+                   "the operation is still running; repeat it with the same id"};
   } else if (first.reply.code == Errc::cancelled) {
     first.reply = {
         Errc::handler_failed,
-        "the first attempt was cancelled while it ran; use a new operation id to run it again"};
+        "the first attempt was cancelled while it ran; find out what it has changed before you "
+        "send the call under a new operation id"};
   } else if (request.from_outbox && error_info(first.reply.code).retry != Retry::no) {
     // This answer never changes, so the sender's later messages must not wait for another.
     first.reply = {Errc::handler_failed, "the handler started, but its outcome is unknown"};
@@ -220,7 +222,9 @@ void Calls::withdraw(Call& call) {
   close_slot(call);
   forget_operation(call);
   call.caller = {};
-  answer(call, {Errc::unknown_outcome, "the first attempt has not run yet; retry", {}});
+  answer(
+      call,
+      {Errc::unknown_outcome, "the first attempt has not run yet; repeat it with the same id", {}});
 }
 
 void Calls::forget_operation(Call& call) {
@@ -238,7 +242,8 @@ void Calls::answer(Call& call, const ReplyView& reply) {
   call.reserved.reset();
   const bool unread = call.from_outbox && call.reply_stored && reply.ok();
   send(std::exchange(call.caller, {}), unread ? ReplyView{Errc::ok, {}, {}} : reply);
-  const ReplyView interrupted{Errc::unknown_outcome, "the first attempt was cancelled; retry", {}};
+  const ReplyView interrupted{
+      Errc::unknown_outcome, "the first attempt was cancelled; repeat it with the same id", {}};
   for (const Caller& one : std::exchange(call.repeats, {}))
     send(one, reply.error == Errc::cancelled ? interrupted : reply);
 }

@@ -114,7 +114,8 @@ TypeInfo* Catalog::add(std::string_view name, std::uint32_t shard_count) {
   type.shard_count = shard_count;
   type.partitioner = partitioner_for(context_.config.partitioners, name);
   type.set_map({});
-  note_releases();
+  type.releases = &releases_[type.name];
+  note_others(type);
   return &type;
 }
 
@@ -132,7 +133,7 @@ const TypeInfo* Catalog::find(std::string_view name) const {
   return found == types_.end() ? nullptr : &*found;
 }
 
-Errc Catalog::host(TypeInfo& type, const HostedType& settings) {
+Errc Catalog::host(TypeInfo& type, const HostedType& settings, const Behaviour& behaviour) {
   if (!differs(settings, "").empty()) return Errc::config_mismatch;
   if (!may_run(settings.placement)) {
     context_.listener->log(LogLevel::info, "host.only_routes", "type=" + type.name);
@@ -140,6 +141,15 @@ Errc Catalog::host(TypeInfo& type, const HostedType& settings) {
   }
   if (std::exchange(type.local, true)) return Errc::invalid_argument;
   set_placement(type, settings.placement);
+  type.description = release::description_of(behaviour).value();
+  type.workers = {};
+  std::vector<release::DescriptionPtr> own;
+  if (type.description != nullptr) {
+    warn_of_conflict(type, *type.description);
+    type.workers.add(Profile::of(behaviour.version, behaviour.handlers, type.description->digest));
+    own.push_back(type.description);
+  }
+  note_hosts(type, std::move(own));
   announce();
   return Errc::ok;
 }
@@ -164,9 +174,8 @@ void Catalog::set_placement(TypeInfo& type, const PlacementSettings& settings) {
 void Catalog::announce() {
   std::vector<HostedType> hosted;
   for (const TypeInfo& type : types_) {
-    if (!type.hosted()) continue;
-    hosted.push_back({type.name, type.shard_count, type.placement, !type.local});
-    if (!type.local) hosted.back().workers = type.workers;
+    if (!type.hosted() || type.refused) continue;
+    hosted.push_back({type.name, type.shard_count, type.placement, !type.local, type.workers});
     if (type.placement.persistence != Persistence::none) hosted.back().contact = type.contact;
   }
   std::ranges::sort(hosted, {}, &HostedType::name);
@@ -214,32 +223,64 @@ bool Catalog::hosted_elsewhere(std::string_view type) const {
                                                   [](std::uint32_t hosts) { return hosts > 0; });
 }
 
-void Catalog::note_releases() {
-  if (!unsure_until_) {
-    const std::shared_ptr<Store>& store = context_.config.store.custom;
-    const bool restarted = store != nullptr && !store->describe().types.empty();
-    unsure_until_ = restarted ? context_.now + placement::ReleaseBook::kGrace : Time{};
+void Catalog::note_others(TypeInfo& type) {
+  const HostedType* const others = known(type.name);
+  TypeReleases& releases = releases_[type.name];
+  if (type.hosted() || others != nullptr) {
+    type.was_durable =
+        (type.hosted() ? type.placement : others->placement).persistence != Persistence::none;
+    if (releases.set_durable(type.was_durable && context_.config.store.custom != nullptr))
+      release_news_.insert(type.name);
   }
-  for (TypeInfo& type : types_) {
-    const HostedType* const others = known(type.name);
-    if (type.hosted() || others != nullptr) {
-      type.was_durable =
-          (type.hosted() ? type.placement : others->placement).persistence != Persistence::none;
-    }
-    Workforce all = others == nullptr ? Workforce{} : others->workers;
-    for (const Profile& profile : type.workers.profiles) all.add(profile);
-    type.releases.set_running(context_.now, all.profiles);
-  }
+  TypeReleases::Others heard;
+  if (others != nullptr)
+    heard = {others->workers.profiles, others->oldest_history, others->workers.history};
+  if (releases.set_others(std::move(heard))) release_news_.insert(type.name);
+}
+
+void Catalog::note_hosts(TypeInfo& type, std::vector<release::DescriptionPtr> descriptions) {
+  note_others(type);
+  if (releases_[type.name].set_own(type.workers.profiles, std::move(descriptions), wall_ms()))
+    release_news_.insert(type.name);
+}
+
+bool Catalog::set_stored_releases(const std::string& type, TypeReleases::Stored stored) {
+  const bool changed = releases_[type].set_stored(std::move(stored), true);
+  if (changed) release_news_.insert(type);
+  return changed;
+}
+
+Status Catalog::check_release(const std::string& type, const Behaviour& behaviour) const {
+  const Result<release::DescriptionPtr> description = release::description_of(behaviour);
+  if (!description)
+    return {Errc::invalid_argument, "type " + type + ": " + description.error().text()};
+  return *description == nullptr ? Status() : check_release(type, **description);
+}
+
+Status Catalog::check_release(const std::string& type,
+                              const release::Description& description) const {
+  const auto found = releases_.find(type);
+  const std::string why = found == releases_.end() ? "" : found->second.refusal(description);
+  if (why.empty()) return {};
+  return {Errc::config_mismatch,
+          "this release of " + type + " could not load the stored data: " + why};
+}
+
+void Catalog::warn_of_conflict(const TypeInfo& type,
+                               const release::Description& description) const {
+  const std::string why = type.releases->history().conflict(description);
+  if (!why.empty())
+    context_.listener->log(LogLevel::warn, "release.conflict",
+                           "type=" + type.name + " reason=" + why);
 }
 
 bool Catalog::is_undeclared(std::string_view type, std::string_view method) const {
-  const Time now = context_.now;
   const TypeInfo* const info = find(type);
-  if (info == nullptr || now < unsure_until_ || info->releases.count(now) == 0 ||
-      info->releases.expects(now, {0, method_hash(method)}))
+  if (info == nullptr || info->releases->running().empty() ||
+      info->releases->runs_one_with({0, method_hash(method)}))
     return false;
-  return std::ranges::none_of(types_,
-                              [now](const TypeInfo& one) { return one.releases.count(now) > 1; });
+  return std::ranges::none_of(
+      types_, [](const TypeInfo& one) { return one.releases->running().size() > 1; });
 }
 
 bool Catalog::is_durable(std::string_view type) const {
@@ -285,7 +326,7 @@ std::string Catalog::differs(const HostedType& asked, const std::string& who) co
 std::vector<Catalog::Conflict> Catalog::set_known_types(std::vector<HostedType> types) {
   known_types_ = std::move(types);
   ++news_;
-  note_releases();
+  for (TypeInfo& type : types_) note_others(type);
   std::vector<Conflict> conflicts;
   for (const HostedType& known : known_types_) {
     const TypeInfo* const type = find(known.name);

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,7 +12,7 @@
 #include "base/hash.hpp"
 #include "base/model/behaviour.hpp"
 #include "base/model/partition.hpp"
-#include "core/placement/release_book.hpp"
+#include "runtime/catalog/type_releases.hpp"
 #include "runtime/shared/context.hpp"
 #include "shardbus/entity.hpp"
 
@@ -58,7 +59,9 @@ struct TypeInfo {
   bool splitting = false;                          // this node is changing its map
   Workforce workers;                               // of this node
   StoreContact contact;                            // likewise
-  shardbus::placement::ReleaseBook releases;
+  const TypeReleases* releases = nullptr;          // in the catalog; never null
+  release::DescriptionPtr description;             // if it is `local`, and has one
+  bool refused = false;  // that description conflicts with the stored releases
 
  private:
   [[nodiscard]] std::optional<ShardId> find_indirect_shard(std::string_view id) const;
@@ -89,7 +92,7 @@ class Catalog {
 
   // Errors: config_mismatch, invalid_argument (hosted already). A type that this node may not run
   // does not become `local`; its messages are only routed.
-  Errc host(TypeInfo& type, const HostedType& settings);
+  Errc host(TypeInfo& type, const HostedType& settings, const Behaviour& behaviour = {});
   // For a worker, after `mismatch` found nothing.
   void attach(TypeInfo& type, const HostedType& offered);
   // Tells the control plane what is hosted here.
@@ -102,12 +105,39 @@ class Catalog {
     return find_hosted(known_types_, type);
   }
   [[nodiscard]] bool hosted_elsewhere(std::string_view type) const;
-  // After the workers of this node have changed.
-  void note_releases();
-  // Whether the type's workers lack the method, and no deployment could explain that.
-  [[nodiscard]] bool is_undeclared(std::string_view type, std::string_view method) const;
   // Anywhere in the cluster.
   [[nodiscard]] bool is_durable(std::string_view type) const;
+
+  // --- releases; ReleaseKeeper acts on the changes ---
+  [[nodiscard]] const std::map<std::string, TypeReleases, std::less<>>& releases() const {
+    return releases_;
+  }
+  TypeReleases& change_releases(const std::string& type) {
+    release_news_.insert(type);
+    return releases_[type];
+  }
+  // For what the node has read at its start. It refuses hosts, but is read again before any serves.
+  void presume_releases(const std::string& type, TypeReleases::Stored stored) {
+    change_releases(type).set_stored(std::move(stored), false);
+  }
+  // Returns whether that has changed anything.
+  bool set_stored_releases(const std::string& type, TypeReleases::Stored stored);
+  void begin_reading_releases(const std::string& type) { releases_[type].clear_doubt(); }
+  [[nodiscard]] bool has_release_news() const { return !release_news_.empty(); }
+  std::set<std::string> take_release_news() { return std::exchange(release_news_, {}); }
+  // After the hosts of this node have changed, and with them TypeInfo::workers.
+  void note_hosts(TypeInfo& type, std::vector<release::DescriptionPtr> descriptions);
+  // Errors: config_mismatch (it would lose stored data), invalid_argument (its description).
+  [[nodiscard]] Status check_release(const std::string& type, const Behaviour& behaviour) const;
+  [[nodiscard]] Status check_release(const std::string& type,
+                                     const release::Description& description) const;
+  // Logs what `check_release` lets pass because the type is not a defined one.
+  void warn_of_conflict(const TypeInfo& type, const release::Description& description) const;
+  // Whether no known release of the type has the method, and no deployment could explain that.
+  [[nodiscard]] bool is_undeclared(std::string_view type, std::string_view method) const;
+  [[nodiscard]] std::int64_t wall_ms() const {
+    return context_.config.wall_clock().time_since_epoch() / milliseconds(1);
+  }
 
   // Why a worker may not host the type as offered; empty if it may.
   [[nodiscard]] std::string mismatch(const HostedType& offered) const;
@@ -125,6 +155,7 @@ class Catalog {
   [[nodiscard]] bool has_room(std::uint32_t shard_count) const {
     return types_.size() < wire::kTypesMax && shard_count <= wire::kShardsMax - shards_;
   }
+  void note_others(TypeInfo& type);
   void set_placement(TypeInfo& type, const PlacementSettings& settings);
   [[nodiscard]] bool may_run(const PlacementSettings& settings) const {
     return !context_.config.proxy && has_role(context_.config.traits, settings.role);
@@ -134,8 +165,8 @@ class Catalog {
   std::deque<TypeInfo> types_;
   std::uint32_t shards_ = 0;
   std::uint64_t news_ = 0;
-  // A node that starts on stored data cannot know the releases that ran just before.
-  std::optional<Time> unsure_until_;
+  std::map<std::string, TypeReleases, std::less<>> releases_;
+  std::set<std::string> release_news_;
   std::vector<HostedType> known_types_;
 };
 

@@ -55,6 +55,7 @@ void KnownTypes::learn() {
 void KnownTypes::summarise_others(HostedType& type) const {
   type.workers = {};
   type.contact = {};
+  type.oldest_history = 0;
   for (const Member& member : roster_.set().members) {
     const Digest* const heard = directory_.digest_of(member.node.key);
     if (member.node.key == context_.self || heard == nullptr || heard->leaving ||
@@ -66,6 +67,10 @@ void KnownTypes::summarise_others(HostedType& type) const {
     type.hosts_elsewhere.push_back(hosted != nullptr && count == 0 ? UINT32_MAX : count);
     if (hosted == nullptr) continue;
     for (const Profile& profile : hosted->workers.profiles) type.workers.add(profile);
+    if (const std::uint64_t history = hosted->workers.history; history != 0) {
+      type.workers.history = std::max(type.workers.history, history);
+      if (type.oldest_history == 0 || history < type.oldest_history) type.oldest_history = history;
+    }
     for (const auto& timeline : hosted->contact.timelines) type.contact.add(timeline);
   }
 }

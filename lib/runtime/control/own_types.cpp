@@ -88,11 +88,11 @@ bool OwnTypes::has_unique_release(const HostedType& type) const {
     if (member.node.key == context_.self || contains(liveness_.dead(), member.node.key)) continue;
     if (const HostedType* const hosted = hosted_by(member, type)) others.push_back(hosted);
   }
-  const auto is_unmet = [&others](Need need) {
-    return std::ranges::none_of(others, [need](const HostedType* other) {
+  const auto is_unmet = [&others](const Need& need) {
+    return std::ranges::none_of(others, [&need](const HostedType* other) {
       const std::vector<Profile>& theirs = other->workers.profiles;
       return theirs.empty() ||
-             std::ranges::any_of(theirs, [need](const Profile& one) { return one.meets(need); });
+             std::ranges::any_of(theirs, [&need](const Profile& one) { return one.meets(need); });
     });
   };
   if (others.empty()) return false;

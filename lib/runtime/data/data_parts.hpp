@@ -8,6 +8,7 @@
 #include "runtime/data/partition_commands.hpp"
 #include "runtime/data/peer_door.hpp"
 #include "runtime/data/queue_host.hpp"
+#include "runtime/data/release_keeper.hpp"
 #include "runtime/data/storage.hpp"
 #include "runtime/watch/watched_entities.hpp"
 
@@ -22,8 +23,10 @@ struct DataParts {
   Sessions sessions{context};
   AskTable asks{context, links, sessions};
   EntityRuntime entities{context, asks, node, executor != nullptr};
-  LocalBackend local{context, entities, executor};
-  RemoteBackend remote{context, catalog, sessions, entities};
+  ReleaseNeeds needs{context, catalog};
+  ReleaseWaits waits{context, catalog, entities};
+  LocalBackend local{context, entities, needs, waits, executor};
+  RemoteBackend remote{context, catalog, sessions, entities, needs, waits};
   ShardTable shards{context, catalog, links};
   HeldQueues held{context, shards, asks};
   Regions regions{context, links, asks, shards, held, entities};
@@ -44,6 +47,8 @@ struct DataParts {
   PartitionCommands partition_commands{
       context, {shards, router, partition_routes, partition_owner, remote.workers()}};
   QueueHost queues{context, catalog, links, router, entities};
+  ReleaseKeeper release_keeper{context,
+                               {catalog, entities, remote.workers(), front, links, router}};
   std::unique_ptr<Storage> storage{};  // null without a store
   Time born{};
   Standing standing{};

@@ -56,6 +56,8 @@ void DataPlane::end() {
   parts_.front.dispatch().resume();
   parts_.context.slice_end = parts_.context.recent() + kSlice;
   if (parts_.storage) parts_.storage->receive();
+  if (has_release_work()) [[unlikely]]
+    parts_.release_keeper.step();
   if (parts_.local.next_wake() <= parts_.context.now) parts_.local.wake_sleepers();
   if (parts_.entities.activations.timers().next_deadline() <= parts_.context.app_now())
     parts_.entities.fire_timers();
@@ -131,6 +133,7 @@ void DataPlane::tick() {
   }
   if (!parts_.left && !parts_.abandoned) parts_.queues.tick();
   parts_.remote.tick();
+  parts_.waits.tick();
   parts_.watched.tick();
   parts_.watchers.tick();
   parts_.asks.tick();
@@ -152,6 +155,7 @@ Time DataPlane::next_deadline() {
        parts_.remote.next_deadline(), parts_.links.next_deadline(), parts_.front.next_deadline(),
        parts_.peers.next_deadline(), parts_.watched.next_deadline(),
        parts_.watchers.next_deadline(), repartitions() ? parts_.context.now : kNever,
+       parts_.abandoned ? kNever : parts_.release_keeper.next_deadline(),
        has_singletons_ ? parts_.context.now + kSingletonCheck : kNever});
   const Time stored =
       parts_.storage ? std::min(parts_.storage->next_deadline(), std::max(next_claim_, next_tick_))
@@ -167,7 +171,7 @@ Errc DataPlane::host(EntityType type) {
   if (!settings) return settings.error().code();
   const Type* const known = parts_.router.add_type(type.name, type.options.shard_count);
   if (known == nullptr) return Errc::exhausted;
-  const Errc outcome = parts_.catalog.host(*known->info, *settings);
+  const Errc outcome = parts_.catalog.host(*known->info, *settings, behaviour_of(type));
   has_singletons_ = has_singletons_ || !type.options.lifecycle.singletons.empty();
   if (outcome == Errc::ok && known->info->local)
     parts_.entities.host(*known->info, std::move(type));

@@ -71,8 +71,11 @@ class DataPlane {
   Errc host(EntityType type);
   // Errors: invalid_argument (it needs a store that this node lacks).
   [[nodiscard]] Result<HostedType> settings_of(const EntityType& type) const {
+    const Behaviour behaviour = behaviour_of(type);
+    if (Status release = parts_.catalog.check_release(type.name, behaviour); !release)
+      return release;
     return parts_.catalog.with_storage(hosted_type(type, parts_.context.config.partitioners),
-                                       behaviour_of(type));
+                                       behaviour);
   }
   // Why `host` says config_mismatch.
   [[nodiscard]] std::string differs(const HostedType& type, const std::string& who) const {
@@ -107,6 +110,9 @@ class DataPlane {
            !parts_.entities.table.ready().empty() || parts_.entities.dispatcher.has_news() ||
            !parts_.entities.cycles.outbox().empty() || parts_.entities.calls.interrupted().any() ||
            parts_.watched.has_work() || parts_.watchers.has_work();
+  }
+  [[nodiscard]] bool has_release_work() const {
+    return parts_.release_keeper.next_deadline() <= parts_.context.now && !parts_.abandoned;
   }
   Errc tell_under_pressure(wire::Message& message);
   void send_interrupted_tells();

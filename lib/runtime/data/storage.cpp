@@ -99,6 +99,10 @@ void Storage::add_counters(std::map<std::string, std::uint64_t>& counters) const
   gauges.add("enqueued_bytes", table.enqueued().bytes, limit.bytes);
 }
 
+Time Storage::last_dead_letter() const {
+  return durable_ ? durable_->outbox().last_dead_letter() : kNever;
+}
+
 std::optional<milliseconds> Storage::oldest_outbox_message() const {
   return durable_ ? durable_->outbox().oldest() : std::nullopt;
 }

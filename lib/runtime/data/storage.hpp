@@ -43,6 +43,7 @@ class Storage {
   // Only on a node with a store for durable entities.
   [[nodiscard]] DurableRuntime& durable() { return *durable_; }
   [[nodiscard]] std::optional<milliseconds> oldest_outbox_message() const;
+  [[nodiscard]] Time last_dead_letter() const;  // kNever: none was made
   void add_counters(std::map<std::string, std::uint64_t>& counters) const;
 
  private:

@@ -26,13 +26,14 @@ void crash_shard(EntityRuntime& entities, EntityShard& shard) {
 
 void TestControls::on_ask(const wire::Message& ask, std::uint64_t slot) {
   if (ask.method == "test_advance") return queue_advance(ask, slot);
+  if (ask.method == "test_start_at") return start_at(ask, slot);
   if (ask.method == "test_crash") return crashes_.push_back(slot);
   if (ask.method == "test_dead_letter") return read_dead_letter(ask, slot);
   if (ask.method == "test_flushed") {
     flushing_.erase(wire::Cursor(ask.payload).uint());
   } else if (ask.method != "test_now") {
     return answer(slot, {Errc::no_such_method,
-                         "the controls are test_now, test_advance, test_crash and "
+                         "the controls are test_now, test_start_at, test_advance, test_crash and "
                          "test_dead_letter"});
   }
   answer(slot, {});
@@ -54,6 +55,27 @@ void TestControls::queue_advance(const wire::Message& ask, std::uint64_t slot) {
   const Time now = parts_.context.now;
   advance.answer_by = now + (parts_.asks.slots().at(slot).deadline - now) / 10 * 9;
   advances_.push_back(advance);
+}
+
+// Later, timers and stored times would already refer to the old clock.
+void TestControls::start_at(const wire::Message& ask, std::uint64_t slot) {
+  wire::Cursor in(ask.payload);
+  const bool named = in.map() == 1 && in.bytes(wire::kTextBytesMax) == "ms";
+  const auto latest =
+      static_cast<std::uint64_t>(kEndOfTestTime.time_since_epoch() / milliseconds(1));
+  const std::uint64_t ms = in.uint(latest - 1);
+  if (!named || !in.ok()) {
+    return answer(slot,
+                  {Errc::invalid_argument,
+                   "test_start_at takes a map with `ms`, a Unix time in the years 1970 to 2159"});
+  }
+  if (parts_.catalog.size() > 0) {
+    return answer(slot, {Errc::invalid_argument,
+                         "the clock has been in use; set the start time before hosting a type"});
+  }
+  mode_.unix_ms = static_cast<std::int64_t>(ms);
+  send_clock(false);
+  answer(slot, {});
 }
 
 void TestControls::read_dead_letter(const wire::Message& ask, std::uint64_t slot) {

@@ -27,6 +27,7 @@ class TestControls {
   };
 
   void queue_advance(const wire::Message& ask, std::uint64_t slot);
+  void start_at(const wire::Message& ask, std::uint64_t slot);
   void read_dead_letter(const wire::Message& ask, std::uint64_t slot);
   void crash();
   bool proceed(Advance& advance);

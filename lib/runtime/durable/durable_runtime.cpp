@@ -204,6 +204,27 @@ DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
   return {"the store has not granted the shard's lease yet"};
 }
 
+const std::map<std::uint64_t, release::Lack>& DurableRuntime::lacks(const Work& work) {
+  static const std::map<std::uint64_t, release::Lack> kNone;
+  const TypeReleases& releases = *work.shard->kind.info->releases;
+  Record& record = record_of(work);
+  if (record.unable && record.unable->generation == releases.generation() &&
+      record.unable->revision == record.stored.revision)
+    return record.unable->lacks;
+  record.unable.reset();
+  if (work.cell->phase() != core::Phase::inactive || !record.is_stored()) return kNone;
+  for (const auto& [digest, gaps] : releases.gaps()) {
+    if (!gaps.concerns_data()) continue;
+    if (!record.unable) {
+      record.unable = std::make_unique<UnableReleases>(
+          UnableReleases{releases.generation(), record.stored.revision});
+      if (record.patches) record.patches->merge(record.stored.state);
+    }
+    if (auto lack = gaps.lack_in(record.stored)) record.unable->lacks.emplace(digest, *lack);
+  }
+  return record.unable ? record.unable->lacks : kNone;
+}
+
 void DurableRuntime::open(Turn& turn) {
   Record& record = record_of(*turn.cell->work);
   const Behaviour& behaviour = turn.shard->kind.behaviour;
@@ -215,6 +236,8 @@ void DurableRuntime::open(Turn& turn) {
     record.object = turn.shard->local() ? std::make_shared<GuardedObject>() : nullptr;
     record.spoiled = false;
     record.activation = turn.number;
+    record.release = turn.shard->backend->routed_release(*turn.shard);
+    record.narrowed.reset();
     if (record.patches) record.patches->merge(record.stored.state);
     record.reindexing = behaviour.view && wakes_for_view(turn);
   } else if (record.reindexing) {
@@ -228,6 +251,13 @@ void DurableRuntime::open(Turn& turn) {
   durable.before = record.draft ? record.draft->over(record.stored, durable.stores_events)
                                 : Recovery{record.stored.revision, record.stored.state,
                                            std::exchange(record.stored.events, {})};
+  if (turn.activates && !record.draft) {
+    const release::Gaps* const gaps = turn.shard->kind.info->releases->gaps_of(record.release);
+    if (gaps != nullptr && gaps->concerns_data())
+      record.narrowed = std::make_unique<NarrowedEntity>(*gaps, durable.before);
+  } else if (record.narrowed) [[unlikely]] {
+    durable.before.state = record.narrowed->shown();
+  }
   durable.guard.object = record.object;
   durable.guard.stores_events = durable.stores_events;
   durable.guard.read_only = durable.read_only;
@@ -259,7 +289,7 @@ void DurableRuntime::store_dead_letter(Work& work, store::OutboxMessage notice) 
   call->tell = std::make_unique<store::OutboxMessage>(notice);
   const std::optional<std::string> why = InterruptedTells::unwrap(notice);
   if (!why) return context_.drop_tell(Errc::no_such_method, notice.method);
-  context_.count(Count::dead_letters);
+  outbox_.count_dead_letter();
   context_.listener->log(
       LogLevel::warn, "delivery.dead_letter",
       describe(*work.shard, *work.cell) + " method=" + notice.method + " error=" + *why);
@@ -295,6 +325,8 @@ void DurableRuntime::on_removed(EntityShard& shard, std::string_view id) {
   if (found == shard.durable->records.end()) return;
   found->second->draft.reset();
   found->second->object.reset();
+  found->second->narrowed.reset();
+  found->second->unable.reset();
   found->second->events.reset();
   table_.may_evict(*found->second);
 }

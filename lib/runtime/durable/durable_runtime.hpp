@@ -60,6 +60,7 @@ class DurableRuntime final : public DurablePort {
   bool is_isolated(const Work& work) override { return record_of(work).isolated; }
   bool is_stored(const Work& work) override { return record_of(work).is_stored(); }
   std::uint32_t stored_version(const Work& work) override { return record_of(work).version; }
+  const std::map<std::uint64_t, release::Lack>& lacks(const Work& work) override;
   CallHistory& history(Work& work) override { return table_.history(record_of(work)); }
   void open(Turn& turn) override;
   void commit(Turn& turn, TurnResult& result) override;

@@ -13,6 +13,7 @@
 
 #include "runtime/durable/draft.hpp"
 #include "runtime/durable/event_cache.hpp"
+#include "runtime/durable/narrowed_entity.hpp"
 #include "runtime/durable/patch_log.hpp"
 #include "runtime/durable/stored_history.hpp"
 #include "runtime/entity/entity_table.hpp"
@@ -48,7 +49,8 @@ struct OutboxLane {
   // The rest of a round is sent again after a failure, so frequent ones need short rounds.
   std::uint32_t round_limit = kRoundMax;
   bool queued = false;
-  bool timed_out = false;  // its first message may still be running
+  bool timed_out = false;            // its first message may still be running
+  std::uint64_t lacked_release = 0;  // the TypeReleases::generation in which its first message did
   // The rest is for stored tells; see QueueGate.
   bool unreadable = false;
   std::size_t payload_bytes = 0;
@@ -101,6 +103,7 @@ struct Record : std::enable_shared_from_this<Record> {
   std::uint32_t version = 0;  // the newest that an activation has to read
   std::uint64_t committed_revision = 0;
   std::uint64_t activation = 0;    // the latest; see ActivationName
+  std::uint64_t release = 0;       // of that activation's host
   std::uint32_t write = kNoWrite;  // index in the shard's open batch
   std::uint8_t uncommitted = 0;    // writes
   bool loaded = false;
@@ -111,6 +114,8 @@ struct Record : std::enable_shared_from_this<Record> {
   bool isolated = false;    // its next message waits for a new write; see RefusedWrites
   bool retained = false;    // see DurableTable::retain
   std::unique_ptr<Draft> draft;
+  std::unique_ptr<NarrowedEntity> narrowed;  // while that host lacks part of another release
+  std::unique_ptr<UnableReleases> unable;
   std::shared_ptr<GuardedObject> object;  // if it is active in this process
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;

@@ -195,6 +195,20 @@ void Outbox::offer(const Lane& lane) {
   windows_.settle(*receiver);
 }
 
+// A message that waits for an absent release has nothing to do until the hosts change.
+bool Outbox::is_busy() const {
+  return !windows_.empty() || std::ranges::any_of(backing_off_, [this](const auto& one) {
+    const Lane lane = one.second.lock();
+    return lane == nullptr || lane->messages.empty() ||
+           lane->lacked_release != generation_of_receiver(*lane);
+  });
+}
+
+std::uint64_t Outbox::generation_of_receiver(const OutboxLane& lane) const {
+  const TypeInfo* const type = catalog_.find(lane.messages.begin()->second.type);
+  return type == nullptr ? UINT64_MAX : type->releases->generation();
+}
+
 Time Outbox::next_deadline() const {
   if (!ready_.empty() || windows_.has_next()) return context_.now;
   return std::min(pacer_.next_deadline(),
@@ -242,7 +256,7 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
     if (!stored.tries) headers = wire::with_tries(headers, {});
     if (const store::Timeline& from = lane->sender.shard.timeline; from.number != 0)
       headers = wire::with_timeline(headers, from.database, from.number);
-    // An older message may be from a release that this node has not seen since it started.
+    // An older message may be from a release that this node has not heard of since it started.
     const bool fresh = !stored.reminder && message.sequence > lane->sender.mail->restored_sequence;
     if (fresh && catalog_.is_undeclared(message.type, message.method))
       headers = wire::with_text_header(headers, "$undeclared", {});
@@ -274,7 +288,11 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   if (!reply.ok() && error_info(reply.error).may_have_happened)
     lane->last_in_doubt = std::max(lane->last_in_doubt, sequence);
   const Errc code = reply.error;
-  if (sequence == lane->messages.begin()->first) lane->timed_out = code == Errc::timeout;
+  if (sequence == lane->messages.begin()->first) {
+    lane->timed_out = code == Errc::timeout;
+    const bool lacks = !reply.ok() && reply.cause() == kCauseNoRelease;
+    lane->lacked_release = lacks ? generation_of_receiver(*lane) : 0;
+  }
   if (reply.ok() || code == Errc::no_reply || code == Errc::reply_evicted) {
     lane->round_limit = std::min(lane->round_limit + 2, OutboxLane::kRoundMax);
     remove(lane, sequence);
@@ -346,7 +364,7 @@ void Outbox::log(std::string_view event, const OutboxLane& lane, std::uint64_t s
 void Outbox::give_up(const Lane& lane, std::uint64_t sequence, Errc code, std::string_view text) {
   const store::OutboxMessage& message = lane->messages.at(sequence);
   Record& sender = lane->sender;
-  context_.count(Count::dead_letters);
+  count_dead_letter();
   log("outbox.dead_letter", *lane, sequence, {code, std::string(text)});
   table_.write(sender, bytes_of(message))
       .dead_letters.push_back({message, code, std::string(text)});

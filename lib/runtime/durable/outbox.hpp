@@ -49,9 +49,15 @@ class Outbox {
   bool settle();
   [[nodiscard]] Time next_deadline() const;
   // For a testing node: whether any message is on its way, and when the next redelivery is due.
-  [[nodiscard]] bool is_busy() const { return !windows_.empty() || !backing_off_.empty(); }
+  [[nodiscard]] bool is_busy() const;
   [[nodiscard]] Time next_due() const {
     return postponed_.empty() ? kNever : postponed_.begin()->first.first;
+  }
+  // When the latest dead letter of this node was made; kNever if there is none.
+  [[nodiscard]] Time last_dead_letter() const { return last_dead_letter_; }
+  void count_dead_letter() {
+    context_.count(Count::dead_letters);
+    last_dead_letter_ = context_.now;
   }
   // The age of the oldest message in memory.
   [[nodiscard]] std::optional<milliseconds> oldest() const;
@@ -61,6 +67,7 @@ class Outbox {
 
   const Lane& insert(Record& sender, store::OutboxMessage message);
   void queue(const Lane& lane);
+  [[nodiscard]] std::uint64_t generation_of_receiver(const OutboxLane& lane) const;
   void offer(const Lane& lane);
   bool open_queue(const Lane& lane, std::int64_t oldest_ms);
   void send_round(const Lane& lane, ReceiverWindows::Receiver& receiver);
@@ -90,6 +97,7 @@ class Outbox {
   ReceiverWindows windows_{
       {std::min(context_.config.buffered_messages, context_.config.pending_asks) / 8,
        context_.config.buffered_bytes / 4}};
+  Time last_dead_letter_ = kNever;
   std::uint64_t operations_ = 0;
   bool settling_ = false, settled_ = false;
 };

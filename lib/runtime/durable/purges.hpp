@@ -1,4 +1,4 @@
-// Erases an entity with all that still holds its data (bin/docs/purge.md).
+// Erases an entity with all that still holds its data (lib/docs/database/purge.md).
 #pragma once
 
 #include "runtime/durable/store_link.hpp"

@@ -38,8 +38,9 @@ bool QueueGate::has_host(std::string_view type) const {
 
 std::string QueueGate::refusal(const Record& queue, const store::OutboxMessage& tell) const {
   if (const OutboxLane* const lane = lane_for(queue, tell)) {
-    const std::string full = describe_excess({lane->messages.size(), lane->payload_bytes},
-                                             kEntityLimit, tell.payload.size());
+    const Usage limit{context_.config.stored_tells_per_entity, kEntityBytesMax};
+    const std::string full =
+        describe_excess({lane->messages.size(), lane->payload_bytes}, limit, tell.payload.size());
     if (!full.empty()) {
       return "the queue of " + tell.type + "/" + tell.id + " has " + full +
              "; try again once a worker has handled some";

@@ -19,7 +19,7 @@ class QueueGate {
   using Lane = std::shared_ptr<OutboxLane>;
 
   static constexpr Usage kNodeLimit{std::size_t{1} << 19, std::size_t{256} << 20};
-  static constexpr Usage kEntityLimit{std::size_t{1} << 17, std::size_t{64} << 20};
+  static constexpr std::size_t kEntityBytesMax = std::size_t{64} << 20;
 
   QueueGate(DataContext& context, const Catalog& catalog, StoreLink& link, DurableTable& table)
       : context_(context), catalog_(catalog), link_(link), table_(table) {}

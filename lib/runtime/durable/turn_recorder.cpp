@@ -41,6 +41,23 @@ std::optional<OwnedReply> refuse_if_full(const QueueGate& gate, Record& queue, T
   return OwnedReply{Errc::mailbox_full, std::move(why)};
 }
 
+// Completes the changes of a host that lacks part of another release. A snapshot with a carried
+// value would be stale, so the events are kept instead. An entity's first write is the exception,
+// because its snapshot may hold an initial state that no event gives.
+[[gnu::cold]] void widen(Record& record, Changes& changes) {
+  const EntityKind& kind = record.shard.entities.kind;
+  const bool stores_events = kind.behaviour.persistence == Persistence::events;
+  const release::Gaps* const gaps = kind.info->releases->gaps_of(record.release);
+  const bool outdated = gaps != nullptr && gaps->outdates_snapshots() && record.is_stored();
+  if (outdated && !record.narrowed)
+    record.narrowed = std::make_unique<NarrowedEntity>(record.stored.state);
+  if (!record.narrowed) return;
+  const std::size_t states = changes.state && !stores_events ? 1 : 0;
+  record.narrowed->widen(changes, record.stored.revision + changes.events.size() + states,
+                         stores_events);
+  if (outdated && !changes.erase) changes.state.reset();
+}
+
 // Turns the reported view into JSON.
 std::optional<OwnedReply> convert_view(Changes& changes) {
   if (!changes.view || changes.erase) return std::nullopt;
@@ -64,6 +81,7 @@ void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
     return;
   }
   take_own_replies(turn, changes);
+  if (record.narrowed && has_patch(changes)) record.narrowed->widen_patch(changes.events[0]);
   if (is_intact_refusal(turn, result)) {
     result.outcome = TurnOutcome::refused;
     result.intact = true;
@@ -279,6 +297,8 @@ void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
 
 void TurnRecorder::write_entity(Record& record, Changes& changes) {
   const Behaviour& behaviour = record.shard.entities.kind.behaviour;
+  if (record.narrowed || record.shard.entities.kind.info->releases->has_gaps()) [[unlikely]]
+    widen(record, changes);
   if (!changes.erase && has_patch(changes)) {
     if (record.stored.state.data->size() > PatchLog::kSmallState)
       parts_.loader.examine_journal(record);

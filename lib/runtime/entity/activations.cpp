@@ -50,7 +50,7 @@ void Activations::configure(EntityKind& kind, Behaviour behaviour) {
     kind.methods.declare(method.name);
   }
   kind.has_special_methods =
-      std::ranges::any_of(kind.behaviour.methods, [&](const MethodOptions& method) {
+      kind.routes || std::ranges::any_of(kind.behaviour.methods, [&](const MethodOptions& method) {
         return method.access != MethodAccess::read_only || method.waits || method.batch > 0 ||
                method.coalesce || method.cancellable || options.max_concurrency > 0;
       });
@@ -86,7 +86,10 @@ void Activations::end(EntityShard& shard, Cell& cell, std::optional<StopReason> 
   EntityState::end(cell.life, cell.work == nullptr ? nullptr : &cell.work->state);
   --shard.active;
   if (context_.config.test != nullptr) reloads_.forget(cell);
-  if (cell.work == nullptr || !cell.work->state.dormant()) shard.backend->forget(cell);
+  if (cell.work == nullptr || !cell.work->state.dormant()) {
+    shard.backend->forget(cell);
+    shard.carried.forget(cell.id());
+  }
   if (cell.usage != 0) shard.kind.usage.remove(std::exchange(cell.usage, 0));
   if (shard.mode == EntityShard::Mode::arriving) return;
   const bool stays = reason && *reason != StopReason::moved;
@@ -114,6 +117,7 @@ void Activations::drop_dormant(Work& work) {
   if (!work.state.drop_object()) return;
   --work.shard->dormant;
   work.shard->backend->forget(*work.cell);
+  work.shard->carried.forget(work.cell->id());
   work.cell->entity.reset();
 }
 

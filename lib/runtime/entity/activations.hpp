@@ -39,6 +39,7 @@ class Activations {
   void handler_failed(EntityShard& shard, Cell& cell, std::string_view method,
                       std::string_view error);
   [[nodiscard]] const FailureLog& failures() const { return failures_; }
+  [[nodiscard]] FailureLog& failures() { return failures_; }
   void log_slow(const EntityShard& shard, const Cell& cell, std::string_view method, Duration took);
 
   // Stops the entity unless it gets another message first. The caller advances it.

@@ -1,12 +1,21 @@
 #include "runtime/entity/coalescing.hpp"
 
+#include "wire/headers.hpp"
+
 namespace shardbus::runtime {
 
 namespace {
 
+std::pair<std::string_view, bool> adaptation_of(const Letter& letter) {
+  if (!letter.traits.adaptable) return {};
+  const wire::Headers headers = wire::parse_headers(letter.message().headers);
+  return {headers.unset, headers.json};
+}
+
 bool is_same_read(const Letter& one, const Letter& other) {
   return other.traits.coalesce && one.message().method == other.message().method &&
-         one.message().payload == other.message().payload;
+         one.message().payload == other.message().payload &&
+         adaptation_of(one) == adaptation_of(other);
 }
 
 std::vector<Letter*> same_reads(const Work& work, const Letter& letter) {

@@ -93,7 +93,9 @@ bool DrainDeadlines::spares_handlers(EntityShard& shard) const {
     return shard.turns == 0 && forced_from_ == kNever && shard.backend->host_leaves(shard);
   if (forced_from_ != kNever) return patient_until_ != kNever && context_.now < patient_until_;
   if (shard.backend->host_leaves(shard)) return true;
-  if (shard.mode != EntityShard::Mode::moving || !shard.backend->keeps_objects(shard) ||
+  const bool can_go_back =
+      shard.backend->keeps_objects(shard) || (shard.progress.optional && !shard.local());
+  if (shard.mode != EntityShard::Mode::moving || !can_go_back ||
       (shard.local() && !shard.patience.applies))
     return false;
   shard.progress.put_off = still_running(*turn);

@@ -6,7 +6,9 @@ namespace shardbus::runtime {
 
 void EntityRuntime::host(const TypeInfo& type, EntityType definition) {
   EntityKind& kind = table.kind(type);
-  activations.configure(kind, behaviour_of(definition));
+  Behaviour behaviour = behaviour_of(definition);
+  behaviour.description.clear();
+  activations.configure(kind, std::move(behaviour));
   kind.local = std::make_shared<const LocalType>(LocalType{
       std::move(definition), context.config.self.name, context.self(), context.config.clock});
   for (EntityShard* const shard : table.shards()) {  // workers had them so far

@@ -34,12 +34,13 @@ store::OutboxMessage Letter::copy() const {
   return owned_message({kind->info->name, own.id, own.method, own.payload, own.headers});
 }
 
-LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
+LetterTraits traits_of(const EntityKind& kind, const std::vector<MethodOptions>& methods,
+                       const wire::Message& message) {
   LetterTraits traits;
   if (message.method == kActivateMethod) traits.kind = LetterTraits::Kind::activate;
   if (message.method == kPassivateMethod || message.method == kPurgeMethod)
     traits.kind = LetterTraits::Kind::passivate;
-  for (const MethodOptions& method : kind.behaviour.methods) {
+  for (const MethodOptions& method : methods) {
     if (method.name != message.method) continue;
     traits.access = method.access;
     traits.coalesce = method.coalesce && message.kind == wire::Kind::ask;
@@ -58,6 +59,7 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
     traits.suspect = headers.outbox && headers.tries && headers.tries->deaths > 0;
     traits.prime_suspect = traits.suspect && headers.tries->deaths > 1;
     traits.traced = headers.traceparent && wire::parse_traceparent(*headers.traceparent);
+    traits.adaptable = headers.json || !headers.unset.empty();
     traits.reminder = headers.reminder.has_value();
     traits.chained = !headers.chain.empty() && message.kind == wire::Kind::ask;
     traits.nested = traits.chained && kind.options().max_concurrency > 0 &&
@@ -66,7 +68,8 @@ LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
   }
   traits.special = traits.waits || traits.not_a_read || traits.coalesce || traits.cancellable ||
                    kind.options().max_concurrency > 0 || traits.has_operation || traits.traced ||
-                   traits.kind != LetterTraits::Kind::message;
+                   kind.routes || traits.kind != LetterTraits::Kind::message;
+  if (traits.adaptable && kind.info->description != nullptr) traits.special = true;
   return traits;
 }
 

@@ -17,6 +17,7 @@
 #include "core/traffic/sampler.hpp"
 #include "runtime/calls/memory_history.hpp"
 #include "runtime/catalog/catalog.hpp"
+#include "runtime/entity/carried_fields.hpp"
 #include "runtime/entity/cell_map.hpp"
 #include "runtime/entity/entity_messenger.hpp"
 #include "runtime/entity/handler_scope.hpp"
@@ -128,6 +129,8 @@ struct EntityKind {
   bool has_special_methods = false;  // with an option that a plain inline call would ignore
   bool overlaps = false;             // has methods that are not exclusive
   bool reentrant = false;
+  bool routes = false;        // it is local, and a message may need a node with another release
+  bool mixed_flags = false;   // its workers differ in the options of a method
   bool worker_hooks = false;  // one of its workers has declared a deactivation hook
   bool owes_hooks = false;    // the node has left, and deactivates its entities before it stops
   bool congested = false;     // see LoadShedder
@@ -157,6 +160,7 @@ struct DrainProgress {
   Time recheck{};         // while its time is up, but its worker has unread messages
   bool waiting = false;   // for a handler that a graceful stop lets finish
   bool overdue = false;   // one has outlasted handoff_timeout
+  bool optional = false;  // for a split or merge, which any worker can go back on
   std::string put_off{};  // why the move has to wait; empty: it need not
 };
 
@@ -213,6 +217,7 @@ struct EntityShard {
   LinkedQueue<Work> ready;
   std::shared_ptr<EntityMessenger> gate;
   ShardOutput output;
+  CarriedFields carried;
   std::unique_ptr<HandlerEnvironment> environment;  // of inline calls
   CellMap cells;                                    // last: destructors may use the gate
 };
@@ -230,7 +235,11 @@ inline Status no_worker_hosts(const std::string& type) {
 
 // "type=... id=...", for logs.
 std::string describe(const EntityShard& shard, const Cell& cell);
-LetterTraits traits_of(const EntityKind& kind, const wire::Message& message);
+LetterTraits traits_of(const EntityKind& kind, const std::vector<MethodOptions>& methods,
+                       const wire::Message& message);
+inline LetterTraits traits_of(const EntityKind& kind, const wire::Message& message) {
+  return traits_of(kind, kind.behaviour.methods, message);
+}
 
 class EntityTable {
  public:

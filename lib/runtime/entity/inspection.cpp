@@ -3,6 +3,7 @@
 #include <set>
 
 #include "runtime/shared/user_code.hpp"
+#include "wire/headers.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -11,6 +12,8 @@ std::uint64_t count_owed(Work& work, Time began, Time now, std::uint64_t limit) 
   std::uint64_t count = 0;
   const auto reaches_limit = [&](const Letter& letter) {
     if (letter.progress.tick != 0 || letter.traits.reminder || letter.traits.outbox) return false;
+    // The read of a watch is made again by the node that its watcher goes to.
+    if (work.lacks_host() && wire::parse_headers(letter.message().headers).read) return false;
     if (letter.kept.asker() == kNoNode || (letter.queued <= began && !letter.expired(now))) ++count;
     return count >= limit;
   };

@@ -27,6 +27,13 @@ bool is_repeat(Work& work, const Letter& letter) {
   return letter.traits.has_operation && Calls::is_settled(request_of(work, letter));
 }
 
+bool needs_other_release(const EntityShard& shard, const Letter& letter) {
+  const TypeReleases& releases = *shard.kind.info->releases;
+  if (!releases.has_gaps()) return false;
+  const release::Gaps* const gaps = releases.gaps_of(shard.backend->routed_release(shard));
+  return gaps != nullptr && gaps->lack_in(letter.message().method, letter.message().payload);
+}
+
 // `$view` must not create an entity.
 bool is_needless_reindex(const Work& work, const Letter& letter) {
   const EntityKind& kind = work.shard->kind;
@@ -264,6 +271,9 @@ void Scheduler::load(Work& work) {
   EntityShard& shard = *work.shard;
   if (shard.mode != EntityShard::Mode::arriving || !shard.backend->keeps_objects(shard)) return;
   if (work.state.object() != EntityState::Object::to_load || !work.turns.empty()) return;
+  // Its first activation will find, or wait for, a host of the release that has saved it.
+  if (!lacks_in_saved(work.state.saved(), *shard.kind.info->releases).empty())
+    return work.state.on_loaded(false);
   const std::shared_ptr<Turn> turn = turns_.open(work, Turn::Kind::activate, {});
   turn->keeps = true;
   shard.backend->start(turn);
@@ -318,7 +328,7 @@ bool Scheduler::may_follow(Work& work, Letter& letter) {
 }
 
 // If not, it arranges for the entity to be advanced again.
-bool Scheduler::can_start(Work& work, const Letter* letter) {
+bool Scheduler::can_start(Work& work, Letter* letter) {
   EntityShard& shard = *work.shard;
   const bool unleased = shard.strict && !context_.strict_right->holds();
   Pause why = unleased ? Pause::no_lease : shard.backend->check(shard);
@@ -481,7 +491,7 @@ bool Scheduler::invoke(Work& work, Letter& letter) {
     // The first check concerns the messages so far, and the second one `next`.
     if (is_isolated() || !is_prepared(work, &next) || is_isolated()) break;
     if (is_repeat(work, next) || replies_.holds(next)) break;
-    if (!shard.backend->may_batch(shard, bytes)) break;
+    if (!shard.backend->may_batch(shard, bytes) || needs_other_release(shard, next)) break;
     take(work, next, letters);
   }
   if (!letter.traits.special && letter.progress.tick == 0 && may_call(shard, *work.cell)) {

@@ -63,7 +63,7 @@ class Scheduler {
   void reload(Work& work);
   Letter* pick(Work& work);
   bool may_follow(Work& work, Letter& letter);
-  bool can_start(Work& work, const Letter* letter);
+  bool can_start(Work& work, Letter* letter);
   bool is_prepared(Work& work, const Letter* letter);
   bool is_moot(Work& work, const Letter& letter);
   bool begin(Work& work, Letter& letter);

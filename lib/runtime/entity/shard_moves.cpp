@@ -302,7 +302,7 @@ void ShardMoves::force(Work& work, StopReason reason) {
   EntityState::Bytes saved = work.state.saved();
   const bool kept = shard.kind.durable != nullptr || saved ||
                     (moves && !work.state.dormant() && shard.backend->salvage(shard, *cell, saved));
-  work.state.set_saved(saved);
+  if (!work.state.saved()) work.state.set_saved(shard.carried.restored(cell->id(), saved));
   const std::string_view method =
       work.turns.empty() ? "(deactivation)" : work.turns.front()->method();
   context_.count(Count::forced_stops);

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/model/purge.hpp"
+#include "core/release/gaps.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/outputs.hpp"
 #include "runtime/entity/turn.hpp"
@@ -46,12 +47,15 @@ class DurablePort {
   // Whether what the entity and `letter`, which may be null, need from the store is in memory. If
   // not, the entity is scheduled when it is. Only after `check`.
   virtual bool prepare(Work& work, const Letter* letter) = 0;
-  // These four are for a prepared entity.
+  // These five are for a prepared entity.
   virtual bool has_open_write(const Work& work) = 0;
   // Whether the message that was prepared last must not share its turn.
   virtual bool is_isolated(const Work& work) = 0;
   virtual bool is_stored(const Work& work) = 0;
   virtual std::uint32_t stored_version(const Work& work) = 0;
+  // What keeps each running release from loading it, by digest. Empty if it has changed since it
+  // was last inactive.
+  virtual const std::map<std::uint64_t, release::Lack>& lacks(const Work& work) = 0;
   virtual CallHistory& history(Work& work) = 0;
   virtual void open(Turn& turn) = 0;
   // Adds a turn whose code has run to the next commit, with its calls, or rolls it back. Changes

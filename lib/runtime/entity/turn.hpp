@@ -3,6 +3,7 @@
 
 #include <coroutine>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -48,6 +49,7 @@ struct LetterTraits {
   bool cancellable = false;
   bool not_a_read = false;  // although its caller allows only that
   bool nested = false;      // a handler of its own type waits for it, under max_concurrency
+  bool adaptable = false;   // its headers say how to adapt its payload for a defined type
   std::uint16_t batch = 0;
 };
 
@@ -61,6 +63,7 @@ struct Letter {
     MethodLoad* method = nullptr;      // once it has been looked up
     bool admitted = false;             // runs although its shard is draining
     bool owed = false;                 // admitted by `admit_owed`, so no handler is waiting for it
+    bool lacks_host = false;           // it has waited for another release
     bool cancelled = false;            // after its turn was opened
   };
 
@@ -120,6 +123,9 @@ struct Turn {
 
   // False while it is known to be waiting for a thread.
   [[nodiscard]] virtual bool started() const { return true; }
+  [[nodiscard]] std::string_view payload_of(const Letter& letter) const {
+    return narrowed == nullptr ? letter.message().payload : std::string_view(narrowed->at(&letter));
+  }
   // For logs.
   [[nodiscard]] std::string_view method() const {
     if (kind == Kind::invoke) return letters.front()->message().method;
@@ -147,6 +153,7 @@ struct Turn {
   Letters sharers;                           // of a coalesced read; its call answers them
   std::shared_ptr<const std::string> state;  // to load
   std::unique_ptr<DurableTurn> durable;
+  std::unique_ptr<std::map<const Letter*, std::string>> narrowed;  // see narrow_payloads
   Time since{};
   Time began = kNever;       // exact; set only if it is timed or traced
   std::uint32_t weight = 0;  // as a sample of EntityKind::timings
@@ -176,7 +183,9 @@ class Backend {
   virtual Pause check(EntityShard& /*shard*/) { return Pause::none; }
   // Chooses the host of a prepared entity's next turn, after `check`. Unless it returns `none`, it
   // may have refused queued messages, including `letter`.
-  virtual Pause route(Work& /*work*/, const Letter* /*letter*/) { return Pause::none; }
+  virtual Pause route(Work& work, Letter* letter) = 0;
+  // That of the host that `route` has chosen; 0 if it has no description.
+  virtual std::uint64_t routed_release(const EntityShard& shard) = 0;
   // The one that `route` has chosen for the message.
   virtual Host& host(const Letter& letter) = 0;
   // Calls with the same result wait for the same handlers.

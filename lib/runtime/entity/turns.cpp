@@ -208,6 +208,7 @@ void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
     work.state.on_kept();
     ++shard.dormant;
   }
+  if (result.saved) result.saved = shard.carried.restored(cell.id(), std::move(result.saved));
   parts_.activations.end(shard, cell, turn.reason);
   if (turn.reason == StopReason::moved) work.state.set_saved(std::move(result.saved));
   work.state.set_has_timers(parts_.activations.timers().has_any(shard.key(), cell.id()));

@@ -8,6 +8,7 @@
 #include "base/hash.hpp"
 #include "base/model/table.hpp"
 #include "runtime/data/queue_admin.hpp"
+#include "runtime/data/release_admin.hpp"
 #include "runtime/node/admin_entities.hpp"
 #include "runtime/node/admin_traffic.hpp"
 #include "runtime/node/admin_workers.hpp"
@@ -378,6 +379,8 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     const auto filter = unpack<TypeFilter>(call.payload);
     if (!filter) return bad(filter.error());
     return give_up_queued(plane.parts(), filter->type.value_or(""), to);
+  } else if (is_release_method(call.method)) {
+    return answer_release_method(plane.parts(), call.method, call.payload, to);
   } else if (call.method == "metrics") {
     return answer_result(plane, to, admin_metrics(plane));
   } else {
@@ -387,6 +390,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
          "$node has status, members, shards, where, load, latency, down, order, plan, "
          "database_plan, flush_remembered, queues, give_up_queued, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
+         "releases, describe, check_release, retire_release, "
          "workers, failures, deduplicates, partitions, repartition, query, stored_ids and store_*",
          {}});
   }

@@ -59,6 +59,21 @@ const NodeInfo* node_with_store(DataPlane& plane, const std::string& type) {
   return nullptr;
 }
 
+DeclaredView declared_view(DataPlane& plane, const std::string& type) {
+  const auto& all = plane.parts().catalog.releases();
+  const auto found = all.find(type);
+  return found == all.end() ? DeclaredView() : DeclaredView(found->second.history());
+}
+
+// Another node that has the sorted result of the query, if it can still be asked.
+const NodeInfo* node_with_result(DataPlane& plane, const QueryRequest& request) {
+  const Result<QueryCursor> cursor = QueryCursor::of(request);
+  if (!cursor || !cursor->progress) return nullptr;
+  const NodeKey node{cursor->progress->node};
+  return node != plane.config().self.key && plane.links().is_ready(node) ? plane.links().info(node)
+                                                                         : nullptr;
+}
+
 // An empty result must not hide a wrong name, or a type without a view.
 void answer_empty_type(DataPlane& plane, const ReplyAddress& to, const std::string& type,
                        bool views, const std::string& reply) {
@@ -101,11 +116,17 @@ void AdminViews::answer(AdminCall call) {
 }
 
 Status AdminViews::admit(const AdminCall& call, DataPlane& plane) {
-  const auto request = QueryRequest::parse(call.payload, call.method == "query");
+  const bool views = call.method == "query";
+  auto request = QueryRequest::parse(call.payload, views);
   if (!request) return request.error();
   if (Status fit = check_queried_type(plane, *request); !fit) return fit;
   const NodeKey self = plane.config().self.key;
-  const NodeInfo* const other = node_with_store(plane, request->type);
+  const NodeInfo* other = node_with_store(plane, request->type);
+  if (other == nullptr) {
+    request = QueryRequest::parse(call.payload, views, declared_view(plane, request->type));
+    if (!request) return request.error();
+    if (call.asker == self) other = node_with_result(plane, *request);
+  }
   if (other != nullptr && call.asker == self) {
     plane.ask({"$node", other->name, call.method, call.payload}, kLongestQueryWait,
               [&plane, to = ReplyAddress{self.value, call.slot}](const ReplyView& reply) {
@@ -126,7 +147,7 @@ Status AdminViews::admit(const AdminCall& call, DataPlane& plane) {
   } catch (const std::system_error& error) {
     return {Errc::overloaded, std::string("no thread can start for queries: ") + error.what()};
   }
-  waiting_.push_back({call, store, self, transport::now()});
+  waiting_.push_back({call, store, self, transport::now(), request->declared});
   changed_.notify_one();
   return {};
 }
@@ -161,9 +182,10 @@ void AdminViews::run(QueryRunner& runner, const Job& job) {
       [&] {
         const std::lock_guard lock(mutex_);
         return transport::now() - began >= (waiting_.empty() ? kPageTime : kSharedPageTime);
-      }};
+      },
+      job.node.value};
   const bool views = job.call.method == "query";
-  const QueryRequest request = QueryRequest::parse(job.call.payload, views).value();
+  const QueryRequest request = QueryRequest::parse(job.call.payload, views, job.declared).value();
   Result<QueryRunner::Page> page = too_many_queries();
   if (began - job.arrived < kLongestQueryWait) page = runner.run(began, request, source);
   link_.post([&link = link_, node = job.node,

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "runtime/node/link.hpp"
+#include "runtime/views/declared_view.hpp"
 
 namespace shardbus::runtime {
 
@@ -34,6 +35,7 @@ class AdminViews {
     Store* store;
     NodeKey node;
     Time arrived;
+    DeclaredView declared;
   };
 
   Status admit(const AdminCall& call, DataPlane& plane);

@@ -23,8 +23,21 @@ std::size_t share_of(DataParts& parts, const Worker& worker, const TypeInfo& typ
   return shares[static_cast<std::size_t>(own - hosts.begin())];
 }
 
+// Of the types that have had several.
+std::map<std::string, std::uint32_t> release_numbers(DataParts& parts, const Worker& worker) {
+  std::map<std::string, std::uint32_t> numbers;
+  for (const auto& [index, profile] : worker.profiles) {
+    const TypeInfo& type = parts.catalog.at(index);
+    const release::History& history = type.releases->history();
+    const release::Release* const own = history.find(profile.release);
+    if (own != nullptr && history.releases().size() > 1) numbers[type.name] = own->number;
+  }
+  return numbers;
+}
+
 void write_worker(AdminWriter& out, DataParts& parts, const Worker& worker) {
-  out.map(14);
+  out.map(15);
+  out.entry("releases", release_numbers(parts, worker));
   out.entry("session", worker.session);
   out.entry("name", worker.label);
   out.entry("id", worker.process.id);
@@ -71,20 +84,23 @@ std::set<std::string> unhosted_types(DataParts& parts) {
   return names;
 }
 
-void write_waiting(AdminWriter& out, const EntityTable& table) {
-  using Waits = Work::Hints::Waits;
-  std::map<std::pair<std::string, Waits>, std::uint64_t> counts;
-  for (const std::unique_ptr<Work>& work : table.works()) {
-    if (work->cell != nullptr && work->hints.waits > Waits::for_suspect)
-      ++counts[{work->shard->kind.info->name, work->hints.waits}];
+void write_waiting(AdminWriter& out, DataParts& parts) {
+  std::vector<std::pair<const TypeInfo*, const ReleaseWaits::Reasons::value_type*>> rows;
+  for (std::uint32_t index = 0; index < parts.catalog.size(); ++index) {
+    const TypeInfo& type = parts.catalog.at(index);
+    for (const auto& reason : parts.waits.reasons(type)) rows.emplace_back(&type, &reason);
   }
-  out.array(counts.size());
-  for (const auto& [key, count] : counts) {
-    out.map(3);
-    out.entry("type", key.first);
-    out.entry("entities", count);
-    out.entry("why", key.second == Waits::for_version ? "no worker has their stored version"
-                                                      : "no worker has the method that was called");
+  out.array(rows.size());
+  for (const auto& [type, reason] : rows) {
+    const auto& [what, waiting] = *reason;
+    out.map(5);
+    out.entry("type", type->name);
+    out.entry("entities", waiting.entities.size());
+    out.entry("why", waiting.of_data ? "no worker has their stored version"
+                                     : "no worker has the method that was called");
+    out.entry("needs", what);
+    out.value(std::string_view("release"));
+    waiting.release == 0 ? out.nil() : out.value(waiting.release);
   }
 }
 
@@ -140,7 +156,7 @@ void write_failures(AdminWriter& out, const DataParts& parts, bool with_texts) {
 std::string admin_workers(DataPlane& plane) {
   DataParts& parts = plane.parts();
   AdminWriter out;
-  out.map(8);
+  out.map(9);
   out.entry("node", plane.config().self.name);
   out.value(std::string_view("workers"));
   out.array(parts.remote.workers().all().size());
@@ -148,12 +164,15 @@ std::string admin_workers(DataPlane& plane) {
     write_worker(out, parts, worker);
   out.entry("unhosted", unhosted_types(parts));
   out.value(std::string_view("waiting"));
-  write_waiting(out, parts.entities.table);
+  write_waiting(out, parts);
   out.value(std::string_view("failures"));
   write_failures(out, parts, false);
   out.value(std::string_view("methods"));
   write_method_loads(out, parts.entities.table);
   out.entry("dead_letters", parts.context.counted(Count::dead_letters));
+  const Time last = parts.storage ? parts.storage->last_dead_letter() : kNever;
+  out.value(std::string_view("dead_letter_ago_ms"));
+  last == kNever ? out.nil() : out.value((parts.context.now - last) / milliseconds(1));
   const auto oldest = parts.storage ? parts.storage->oldest_outbox_message() : std::nullopt;
   out.value(std::string_view("outbox_oldest_ms"));
   oldest ? out.value(oldest->count()) : out.nil();

@@ -148,6 +148,7 @@ Status NodeCore::open_stores() {
   }
   if (remembered_ == nullptr && store_ != nullptr) remembered_ = store_->remember_store();
   options_.store.custom = borrowed(store_);
+  if (store_ != nullptr) stored_releases_ = ReleaseStore::read_all(*store_);
   options_.remember.custom = borrowed(remembered_);
   return remembered_ == nullptr ? Status() : store_calls_.prepare();
 }
@@ -269,20 +270,23 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   access_.configure(config);
   auto plane = std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
                                            pool_.get());
+  for (const auto& [type, stored] : stored_releases_)
+    plane->parts().catalog.presume_releases(type, stored);
   plane->cluster().set_joining(true);  // a call can come before the driver's first step
   return plane;
 }
 
+std::vector<EntityType> NodeCore::hosted() {
+  const std::lock_guard lock(hosted_mutex_);
+  return hosted_;
+}
+
 // A new incarnation: entities, sessions and asks of the old one end here.
 void NodeCore::renew(const NodeInfo& self) {
-  std::vector<EntityType> hosted;
-  {
-    const std::lock_guard lock(hosted_mutex_);
-    hosted = hosted_;
-  }
+  std::vector<EntityType> types = hosted();
   link_->replace(make_plane(self), [&](std::unique_ptr<DataPlane> old) {
     link_->plane().front().set_policy(access_.policy());  // it may have been reloaded meanwhile
-    for (EntityType& type : hosted) (void)link_->plane().host(std::move(type));
+    for (EntityType& type : types) (void)link_->plane().host(std::move(type));
     old->retire("the node lost its place in the cluster");
     link_->plane().count_on(*old);
     link_->plane().parts().catalog.announce();  // behind any list that the old plane has queued
@@ -328,7 +332,7 @@ Status NodeCore::try_host(EntityType type, bool may_repeat) {
     const Result<HostedType> asked = stopped() ? Status(Errc::stopped) : plane.settings_of(type);
     outcome = asked ? plane.host(std::move(type)) : asked.error().code();
     if (!asked) differs = asked.error().text();
-    if (outcome == Errc::config_mismatch)
+    if (outcome == Errc::config_mismatch && asked)
       differs = plane.differs(*asked, "node '" + info_.name + "'");
   };
   const bool ran = link_->try_run(host_on);

@@ -11,6 +11,7 @@
 
 #include "observe/log.hpp"
 #include "runtime/driver/graceful_stop.hpp"
+#include "runtime/durable/release_store.hpp"
 #include "runtime/node/blocking_pool.hpp"
 #include "runtime/node/control_loop.hpp"
 #include "runtime/node/handler_threads.hpp"
@@ -49,6 +50,13 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   [[nodiscard]] bool may_block() const override { return !transport::Reactor::inside_pass(); }
   [[nodiscard]] Status validate(const Outgoing& message) const override;
   [[nodiscard]] std::chrono::system_clock::time_point app_time() const override;
+
+  // For TestCluster::deploy, which replaces a testing node by one with the same addresses and
+  // stores. The options must be taken while it runs, and the successor started once it has stopped.
+  [[nodiscard]] Status check_host(const EntityType& type);
+  [[nodiscard]] std::vector<EntityType> hosted();
+  [[nodiscard]] NodeOptions options_of_successor() const;
+  [[nodiscard]] Result<std::shared_ptr<NodeCore>> start_successor(NodeOptions options) const;
 
   Status flush(milliseconds timeout);
   Status reload_access();
@@ -92,6 +100,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   // alive.
   std::shared_ptr<Store> store_;
   std::shared_ptr<RememberStore> remembered_;
+  ReleaseStore::Histories stored_releases_;  // when the node started
   Readiness readiness_;
   transport::ZmqContext context_;
   NodeAccess access_{options_, context_, log_};

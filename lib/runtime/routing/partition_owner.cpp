@@ -76,8 +76,10 @@ void PartitionOwner::stop_shards(Type& type, Change& change) {
   }
   // Stopping runs application code, which must find both shards closed.
   const Raised queue_only(context_.in_user_code);
-  for (EntityShard* const shard : change.shards)
+  for (EntityShard* const shard : change.shards) {
     entities_.moves.drain(*shard, EntityShard::Mode::moving);
+    shard->progress.optional = true;
+  }
 }
 
 void PartitionOwner::step() {
@@ -191,8 +193,10 @@ void PartitionOwner::on_written(std::uint32_t type, Generation ticket,
 PartitionOwner::Change PartitionOwner::take(Type& type) {
   Change change = std::move(changes_.extract(type.index).mapped());
   type.info->splitting = false;
-  for (const EntityShard* const shard : change.shards)
+  for (EntityShard* const shard : change.shards) {
     type.shards[shard->id.value].repartitions = false;
+    shard->progress.optional = false;
+  }
   return change;
 }
 

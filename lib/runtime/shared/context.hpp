@@ -85,6 +85,7 @@ struct DataConfig {
   // Those of the listeners, for `status`.
   std::function<void(std::map<std::string, std::uint64_t>&)> add_counters = [](auto&) {};
   std::size_t large_value_bytes = std::size_t{256} << 10;  // see CommitLane
+  std::size_t stored_tells_per_entity = std::size_t{1} << 17;
   TestMode* test = nullptr;  // of a testing node, which outlives its planes
 };
 

@@ -80,12 +80,13 @@ std::string completed_time(std::string text) {
   return text;
 }
 
-OrderKey time_key(msgpack::object value) {
+OrderKey time_key(msgpack::object value, bool takes_date) {
   std::string completed;
   if (value.type == msgpack::type::STR) {  // spares most texts the exception
     const auto text = value.as<std::string_view>();
-    if (text.size() < 16 || text[4] != '-' || text[13] != ':') return {};
-    completed = completed_time(std::string(text));
+    const bool is_date = takes_date && text.size() == 10;
+    if ((!is_date && (text.size() < 16 || text[13] != ':')) || text[4] != '-') return {};
+    completed = completed_time(std::string(text) + (is_date ? "T00:00" : ""));
     value.via.str = {static_cast<std::uint32_t>(completed.size()), completed.data()};
   } else if (value.type != msgpack::type::EXT) {
     return {};
@@ -97,9 +98,32 @@ OrderKey time_key(msgpack::object value) {
   }
 }
 
+// Empty if it is missing. A nested field comes before a key with a dot.
+std::string_view find_field(std::string_view view, std::string_view path) {
+  std::string_view found;
+  std::size_t shortest = SIZE_MAX;
+  wire::Cursor in(view);
+  for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
+    const std::string_view key = in.bytes(SIZE_MAX);
+    std::string_view value = in.raw();
+    if (!in.ok() || key.size() > shortest || !path.starts_with(key)) continue;
+    if (key.size() < path.size())
+      value = path[key.size()] == '.' ? find_field(value, path.substr(key.size() + 1)) : "";
+    if (value.empty()) continue;
+    found = value;
+    shortest = key.size();
+  }
+  return found;
+}
+
 }  // namespace
 
-FieldValue::FieldValue(std::string_view packed) {
+std::string_view field_of(std::string_view view, std::string_view path) {
+  const std::string_view found = find_field(view, path);
+  return found.empty() ? pack_nothing() : found;
+}
+
+FieldValue::FieldValue(std::string_view packed, TextReading reading) {
   if (wire::Cursor(packed).array() > 0 || wire::Cursor(packed).map() > 0) return;
   msgpack::zone zone(detail::kUnpackZone);
   msgpack::object value;
@@ -108,35 +132,23 @@ FieldValue::FieldValue(std::string_view packed) {
   } catch (const msgpack::unpack_error&) {
     return;
   }
-  if (value.type == msgpack::type::STR) text_ = wire::Cursor(packed).bytes(packed.size());
+  const bool is_text = value.type == msgpack::type::STR;
+  if (is_text && !reading.declared) text_ = wire::Cursor(packed).bytes(packed.size());
   if (value.is_nil()) {
     kind_ = Kind::null;
   } else if (value.type == msgpack::type::BOOLEAN) {
     kind_ = Kind::boolean;
     key_ = packed;
-  } else if (OrderKey number = number_key(value)) {
+  } else if (OrderKey number = is_text && !reading.as_number ? OrderKey() : number_key(value)) {
     kind_ = Kind::number;
     key_ = std::move(*number);
-  } else if (OrderKey time = time_key(value)) {
+  } else if (OrderKey time =
+                 is_text && !reading.as_time ? OrderKey() : time_key(value, reading.declared)) {
     kind_ = Kind::time;
     key_ = std::move(*time);
-  } else if (text_ || value.type == msgpack::type::BIN) {
-    kind_ = text_ ? Kind::text : Kind::bytes;
+  } else if (is_text || value.type == msgpack::type::BIN) {
+    kind_ = is_text ? Kind::text : Kind::bytes;
     value.convert(key_);
-  }
-}
-
-FieldValue FieldValue::at(std::string_view view, std::string_view path) {
-  while (true) {
-    const std::string_view name = path.substr(0, path.find('.'));
-    wire::Cursor in(std::exchange(view, pack_nothing()));
-    for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
-      const bool wanted = in.bytes(SIZE_MAX) == name;
-      const std::string_view value = in.raw();
-      if (wanted) view = value;
-    }
-    if (name.size() == path.size()) return FieldValue(view);
-    path.remove_prefix(name.size() + 1);
   }
 }
 

@@ -1,4 +1,4 @@
-// How queries compare and sort the fields of views; lib/docs/views.md has the rules.
+// How queries compare and sort the fields of views; lib/docs/frontend/views.md has the rules.
 #pragma once
 
 #include <cstdint>
@@ -8,27 +8,48 @@
 
 namespace shardbus::runtime {
 
-enum class Comparison : std::uint8_t { equal, unequal, less, at_most, greater, at_least };
+enum class Comparison : std::uint8_t {
+  equal,
+  unequal,
+  less,
+  at_most,
+  greater,
+  at_least,
+  one_of,
+  contains,
+  starts_with,
+};
+
+// What a text in a field may stand for. The defaults are for a field without a declared type.
+struct TextReading {
+  bool declared = false;
+  bool as_number = true;
+  bool as_time = true;  // if it is declared, a date counts as its midnight in UTC
+};
+
+// The packed field `a.b` of a packed view, where a key may itself have dots. A missing one is nil.
+std::string_view field_of(std::string_view view, std::string_view path);
 
 class FieldValue {
  public:
   // In their sort order. `other` is what cannot be compared, such as a list.
   enum class Kind : char { null, boolean, number, time, text, bytes, other };
 
-  // Borrows one packed value.
-  explicit FieldValue(std::string_view packed);
-  // Borrows the field `a.b` of a packed view. A missing one is null.
-  static FieldValue at(std::string_view view, std::string_view path);
+  // Takes one packed value, and borrows it unless the reading is declared.
+  explicit FieldValue(std::string_view packed, TextReading reading = {});
 
   [[nodiscard]] Kind kind() const { return kind_; }
+  // For the six comparisons that have a sign.
   [[nodiscard]] bool satisfies(Comparison comparison, const FieldValue& operand) const;
+  // Bytes that only equal values share.
+  [[nodiscard]] std::string identity() const { return static_cast<char>(kind_) + key_; }
   // Bytes that sort like the value, with null last in either direction.
   [[nodiscard]] std::string sort_key(bool descending) const;
 
  private:
   Kind kind_ = Kind::other;
   std::string key_;                       // its bytes order the values of one kind
-  std::optional<std::string_view> text_;  // if it was written as text
+  std::optional<std::string_view> text_;  // if it was written as text, and its kind is a guess
 };
 
 }  // namespace shardbus::runtime

@@ -1,7 +1,6 @@
 #include "runtime/views/query_request.hpp"
 
 #include <algorithm>
-#include <array>
 #include <set>
 
 #include "wire/cursor.hpp"
@@ -20,23 +19,21 @@ std::string_view read_field_name(wire::Cursor& in) {
   return name;
 }
 
-QueryRequest::Condition read_condition(wire::Cursor& in) {
-  constexpr std::array<std::string_view, 6> kSigns{"=", "!=", "<", "<=", ">", ">="};
+Condition read_condition(wire::Cursor& in, const DeclaredView& declared) {
   require_of_query(in.array() == 3, "each condition must be [field, operator, value]");
   const std::string_view field = read_field_name(in);
-  const std::string sign(in.text(64));
-  const auto* const known = std::ranges::find(kSigns, sign);
-  require_of_query(known != kSigns.end(),
-                   "the operator '" + sign + "' is unknown; use =, !=, <, <=, > or >=");
-  const auto comparison = static_cast<Comparison>(known - kSigns.begin());
-  FieldValue operand(in.raw());
-  require_of_query(
-      operand.kind() != FieldValue::Kind::other,
-      std::string(field) +
-          " can be compared only with null, a boolean, a finite number, a time, text or bytes");
-  require_of_query(operand.kind() != FieldValue::Kind::null || comparison <= Comparison::unequal,
-                   std::string(field) + " " + sign + " null never holds; use = or !=");
-  return {field, comparison, std::move(operand)};
+  const std::string_view sign = in.text(64);
+  return Condition::of(field, sign, in.raw(), declared.field(field).value());
+}
+
+void read_order(wire::Cursor& in, QueryRequest& out) {
+  out.order_by = read_field_name(in);
+  require_of_query(!out.order_by.starts_with('-'),
+                   "`order_by` starts with a minus; name the field alone, and set `descending`");
+  const FieldType type = out.declared.field(out.order_by).value();
+  require_of_query(type.is_scalar(), std::string(out.order_by) + " is " + type.text() +
+                                         ", which has no order; sort by another field");
+  out.order_reading = type.reading();
 }
 
 void read_query_key(std::string_view key, std::string_view value, QueryRequest& out) {
@@ -53,12 +50,10 @@ void read_query_key(std::string_view key, std::string_view value, QueryRequest& 
   } else if (key == "where" && out.views) {
     out.packed_where = value;
     for (std::uint32_t left = in.array(32); left > 0; --left)
-      out.where.push_back(read_condition(in));
+      out.where.push_back(read_condition(in, out.declared));
     require_of_query(in.ok(), "`where` must be a list of at most 32 conditions");
   } else if (key == "order_by" && out.views) {
-    out.order_by = read_field_name(in);
-    require_of_query(!out.order_by.starts_with('-'),
-                     "`order_by` starts with a minus; name the field alone, and set `descending`");
+    read_order(in, out);
   } else if (key == "descending" && out.views) {
     out.descending = in.boolean();
     require_of_query(in.ok(), "`descending` must be true or false");
@@ -70,8 +65,9 @@ void read_query_key(std::string_view key, std::string_view value, QueryRequest& 
 
 }  // namespace
 
-Result<QueryRequest> QueryRequest::parse(std::string_view payload, bool views) {
-  QueryRequest request{views};
+Result<QueryRequest> QueryRequest::parse(std::string_view payload, bool views,
+                                         DeclaredView declared) {
+  QueryRequest request{.views = views, .declared = std::move(declared)};
   try {
     require_of_query(payload.size() <= 65536, "a query may have 64 KiB; use shorter values");
     wire::Cursor in(payload);
@@ -91,9 +87,7 @@ Result<QueryRequest> QueryRequest::parse(std::string_view payload, bool views) {
 }
 
 bool QueryRequest::matches(std::string_view view) const {
-  return std::ranges::all_of(where, [view](const Condition& one) {
-    return FieldValue::at(view, one.field).satisfies(one.comparison, one.operand);
-  });
+  return std::ranges::all_of(where, [view](const Condition& one) { return one.holds_for(view); });
 }
 
 }  // namespace shardbus::runtime

@@ -3,21 +3,16 @@
 
 #include <vector>
 
-#include "runtime/views/field_value.hpp"
+#include "runtime/views/condition.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::runtime {
 
 // Borrows its payload.
 struct QueryRequest {
-  struct Condition {
-    std::string_view field;
-    Comparison comparison;
-    FieldValue operand;
-  };
-
   // Errors: invalid_argument.
-  static Result<QueryRequest> parse(std::string_view payload, bool views);
+  static Result<QueryRequest> parse(std::string_view payload, bool views,
+                                    DeclaredView declared = {});
   [[nodiscard]] bool matches(std::string_view view) const;
   // Whether the order differs from that of the store.
   [[nodiscard]] bool sorts() const { return !order_by.empty() || descending; }
@@ -30,6 +25,8 @@ struct QueryRequest {
   bool descending = false;
   std::uint32_t limit = 1000;
   std::optional<std::string_view> after{};
+  TextReading order_reading{};
+  DeclaredView declared{};
 };
 
 }  // namespace shardbus::runtime

@@ -3,51 +3,11 @@
 #include <algorithm>
 
 #include "base/hash.hpp"
+#include "base/random.hpp"
 #include "runtime/views/view_json.hpp"
-#include "wire/cursor.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::runtime {
-namespace {
-
-constexpr std::uint32_t kScanRowsMax = 4096;
-constexpr std::size_t kSortsMax = 16;
-constexpr std::uint64_t kSortFileBytesMax = std::uint64_t{4} << 30;  // of all sorts
-
-// What `next` and `after` of a query contain.
-struct QueryCursor {
-  static QueryCursor of(const QueryRequest& request) {
-    const std::string order =
-        request.type + (request.descending ? '\1' : '\0') + std::string(request.order_by);
-    QueryCursor cursor{fnv1a64(order) >> 32U};
-    if (!request.after) return cursor;
-    if (!request.views) return {.last = SortedRow{{}, std::string(*request.after)}};
-    wire::Cursor in(*request.after);
-    const bool same = in.uint() == cursor.order;
-    cursor.sort = in.uint(UINT64_MAX);
-    if (in.remaining() > 0)
-      cursor.last = SortedRow{std::string(in.bytes(SIZE_MAX)), std::string(in.bytes(SIZE_MAX))};
-    if (same && in.ok() && in.remaining() == 0) return cursor;
-    throw ResultError({Errc::invalid_argument,
-                       "`after` is not the `next` of a page of this query; start without it"});
-  }
-
-  [[nodiscard]] std::string bytes() const {
-    std::string packed;
-    wire::Writer out(packed);
-    out.uint(order);
-    out.uint(sort);
-    if (last) {
-      out.bin(last->key);
-      out.bin(last->id);
-    }
-    return packed;
-  }
-
-  std::uint64_t order = 0;          // a hash of the type and the order
-  std::uint64_t sort = 0;           // 0: by id
-  std::optional<SortedRow> last{};  // without its view
-};
 
 class PageWriter {
  public:
@@ -59,7 +19,7 @@ class PageWriter {
     wire::Writer out(rows_);
     if (request_.views) out.array(2);
     out.bin(id);
-    out.raw(view);
+    out.raw(request_.views ? request_.declared.restored(view) : "");
     ++count_;
   }
   // Null: there is no next page.
@@ -81,6 +41,14 @@ class PageWriter {
   std::uint32_t count_ = 0;
 };
 
+namespace {
+
+constexpr std::uint32_t kScanRowsMax = 4096;
+// Of all sorts. A large one has a file, or is still being filled.
+constexpr std::size_t kSortsMax = 4096, kLargeSortsMax = 16;
+constexpr std::size_t kSmallSortBytesMax = std::size_t{64} << 20;
+constexpr std::uint64_t kSortFileBytesMax = std::uint64_t{4} << 30;
+
 std::string packed_view_of(const store::ScanPage::Entry& entry) {
   Result<std::string> view = view_from_json(entry.view);
   if (view) return std::move(*view);
@@ -91,7 +59,7 @@ std::string packed_view_of(const store::ScanPage::Entry& entry) {
 
 // Each scan is twice as long as the last, so a page reads at most about twice what it passes.
 QueryRunner::Page page_by_id(const QueryRequest& request, const QueryRunner::Source& source) {
-  QueryCursor cursor = QueryCursor::of(request);
+  QueryCursor cursor = QueryCursor::of(request).value();
   store::Scan range{request.type, request.views, cursor.last ? cursor.last->id + '\0' : "",
                     std::max(request.limit + 1, request.where.empty() ? 0U : 256U)};
   PageWriter page(request);
@@ -139,7 +107,7 @@ void QueryRunner::expire(Time now) {
 
 QueryRunner::Page QueryRunner::sorted_page(Time now, const QueryRequest& request,
                                            const Source& source) {
-  QueryCursor cursor = QueryCursor::of(request);
+  QueryCursor cursor = QueryCursor::of(request).value();
   if (cursor.sort == 0) cursor.sort = ++last_number_;
   SortName name{cursor.sort, {}};
   wire::Writer query(name.second);
@@ -150,29 +118,49 @@ QueryRunner::Page QueryRunner::sorted_page(Time now, const QueryRequest& request
   auto held = sorts_.extract(sorts_.try_emplace(name, request.descending).first);
   Sort& sort = held.mapped();
   sort.used = now;
+  sort.continued = cursor.last.has_value() || request.limit == 1000;
   if (!sort.complete) fill(sort, request, source);
 
-  RowSorter& rows = sort.rows;
-  if (sort.passed && (!cursor.last || rows.precedes(*cursor.last, *sort.passed))) {
-    rows.rewind();  // a page is asked for again
-    sort.passed.reset();
-  }
   PageWriter page(request);
-  for (std::uint32_t taken = 1; sort.complete; ++taken, rows.pop()) {
-    const SortedRow* const row = rows.front();
-    if (row == nullptr) return {page.finish(nullptr), !sort.found};
-    if (page.full() || (taken % kScanRowsMax == 0 && source.must_yield())) break;
-    sort.passed = SortedRow{row->key, row->id};
-    if (cursor.last && !rows.precedes(*cursor.last, *row)) continue;
-    page.add(row->id, row->view);
-    cursor.last = sort.passed;
-  }
+  if (sort.complete && take_rows(sort, request, source, cursor, page))
+    return {page.finish(nullptr), !sort.found};
   if (make_room(sort)) {
     sorts_.insert(std::move(held));
   } else if (!sort.complete) {
     throw ResultError({Errc::overloaded, "too many sorted queries are running; try again later"});
   }
   return {page.finish(&cursor)};
+}
+
+// True: the result has no further row.
+bool QueryRunner::take_rows(Sort& sort, const QueryRequest& request, const Source& source,
+                            QueryCursor& cursor, PageWriter& page) {
+  RowSorter& rows = sort.rows;
+  if (sort.passed && (!cursor.last || rows.precedes(*cursor.last, *sort.passed))) {
+    rows.rewind();  // a page is asked for again
+    sort.passed.reset();
+    sort.passed_ids = 0;
+  }
+  if (cursor.progress) cursor.progress->node = source.node;
+  for (std::uint32_t taken = 1;; ++taken, rows.pop()) {
+    const SortedRow* const row = rows.front();
+    const bool is_new = row == nullptr || !cursor.last || rows.precedes(*cursor.last, *row);
+    if (is_new && cursor.progress && cursor.progress->passed != sort.passed_ids) {
+      throw ResultError({Errc::revision_conflict,
+                         "the sorted result of this query is gone, and its rows have changed "
+                         "since; start it again"});
+    }
+    if (row == nullptr) return true;
+    if (page.full() || (taken % kScanRowsMax == 0 && source.must_yield())) return false;
+    sort.passed = SortedRow{row->key, row->id};
+    sort.passed_ids += Random(fnv1a64(row->id)).next();  // plain sums of that hash collide
+    if (!is_new) continue;
+    page.add(row->id, row->view);
+    cursor.last = sort.passed;
+    // Ids alone never change their order.
+    if (request.declared.is_defined() && !request.order_by.empty())
+      cursor.progress = {source.node, sort.passed_ids};
+  }
 }
 
 void QueryRunner::fill(Sort& sort, const QueryRequest& request, const Source& source) {
@@ -184,7 +172,8 @@ void QueryRunner::fill(Sort& sort, const QueryRequest& request, const Source& so
       if (!request.matches(view)) continue;
       std::string key;
       if (!request.order_by.empty())
-        key = FieldValue::at(view, request.order_by).sort_key(request.descending);
+        key = FieldValue(field_of(view, request.order_by), request.order_reading)
+                  .sort_key(request.descending);
       sort.rows.add({std::move(key), std::move(entry.id), std::move(view)});
     }
     if (sort.rows.file_bytes() > kSortFileBytesMax)
@@ -195,19 +184,28 @@ void QueryRunner::fill(Sort& sort, const QueryRequest& request, const Source& so
   if (sort.complete) sort.rows.rewind();
 }
 
-// Many callers want only a first page, so a result gives way at any time. A scan in progress does
-// not, or a crowd of queries could keep each other from ever ending.
+// Many callers want only a first page, so a result gives way at any time, but only to one of its
+// own size. A scan in progress does not, or a crowd of queries could keep each other from ending.
 bool QueryRunner::make_room(const Sort& current) {
+  const bool large = current.is_large();
+  const auto bytes_of = [large](const Sort& one) -> std::uint64_t {
+    return large ? one.rows.file_bytes() : one.rows.memory_bytes();
+  };
   while (true) {
-    std::uint64_t bytes = current.rows.file_bytes();
+    std::uint64_t bytes = bytes_of(current);
+    std::size_t count = 0;
     auto oldest = sorts_.end();
     for (auto at = sorts_.begin(); at != sorts_.end(); ++at) {
       const Sort& one = at->second;
-      bytes += one.rows.file_bytes();
+      if (one.is_large() != large) continue;
+      bytes += bytes_of(one) + at->first.second.size();
+      ++count;
       const bool yields = one.complete || current.used - one.used > std::chrono::seconds(10);
-      if (yields && (oldest == sorts_.end() || one.used < oldest->second.used)) oldest = at;
+      if (yields && (oldest == sorts_.end() || one.yields_before(oldest->second))) oldest = at;
     }
-    if (sorts_.size() < kSortsMax && bytes <= kSortFileBytesMax) return true;
+    if (large ? count < kLargeSortsMax && bytes <= kSortFileBytesMax
+              : count < kSortsMax && bytes <= kSmallSortBytesMax)
+      return true;
     if (oldest == sorts_.end()) return false;
     sorts_.erase(oldest);
   }

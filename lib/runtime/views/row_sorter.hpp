@@ -34,6 +34,7 @@ class RowSorter {
   [[nodiscard]] const SortedRow* front() const;
   void pop();
   [[nodiscard]] std::uint64_t file_bytes() const { return file_bytes_; }
+  [[nodiscard]] std::size_t memory_bytes() const { return bytes_; }
 
  private:
   struct Run {

@@ -1,5 +1,5 @@
-// The records of a backup: a header, rows, the inventory and an end mark. bin/docs/backup.md has
-// the format. Errors are thrown as ResultError.
+// The records of a backup: a header, rows, the inventory and an end mark.
+// lib/docs/database/backup.md has the format. Errors are thrown as ResultError.
 #pragma once
 
 #include "store/backup/archive_file.hpp"

@@ -1,5 +1,5 @@
--- Schema version 1: the tables, which lib/docs/stores.md describes. The files of this folder run as
--- one transaction, and a change to any of them needs a new schema version.
+-- Schema version 1: the tables, which lib/docs/database/stores.md describes. The files of this
+-- folder run as one transaction, and a change to any of them needs a new schema version.
 
 SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
 SET LOCAL synchronous_commit = on;

@@ -1,4 +1,4 @@
--- Schema version 1. lib/docs/stores.md describes the tables.
+-- Schema version 1. lib/docs/database/stores.md describes the tables.
 -- Tables with large values have a rowid: a search WITHOUT ROWID reads whole rows to compare keys.
 
 CREATE TABLE meta (version INTEGER NOT NULL, identity TEXT NOT NULL);

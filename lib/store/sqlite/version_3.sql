@@ -1,4 +1,4 @@
--- Schema version 3: views. lib/docs/views.md describes `views`.
+-- Schema version 3: views. lib/docs/frontend/views.md describes `views`.
 
 INSERT INTO migrations VALUES (3);
 

@@ -56,6 +56,7 @@ TEST(Views, FollowEventsRollbacksAndErasure) {
   ASSERT_TRUE(fill("a", 1) && fill("b", 0) && fill("c", -2));
   EXPECT_THAT(found(), ElementsAre("a2"));
 
+  EXPECT_FALSE(node.query("tank", {.timeout = 60s}).limit(0).next());
   EXPECT_EQ(node.query("none", {.timeout = 60s}).next_page().error().code(), Errc::no_such_type);
   EXPECT_THAT(node.host<Tank>("plain", TypeOptions{.view = true}).text(),
               testing::HasSubstr("durable"));

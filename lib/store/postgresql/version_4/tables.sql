@@ -42,7 +42,8 @@ BEGIN
   RETURN (v_high % v_count * 4294967296 + v_low) % v_count;
 END $$;
 
--- For users; see lib/docs/views.md. It hides the copies that a move is making or has left behind.
+-- For users; see lib/docs/frontend/views.md. It hides the copies that a move is making or has left
+-- behind.
 -- The pattern matches UTF-8 without a zero byte.
 CREATE VIEW shardbus.views AS
 SELECT convert_from(t.cluster, 'UTF8') AS cluster, convert_from(t.name, 'UTF8') AS type,

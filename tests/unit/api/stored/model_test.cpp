@@ -1,4 +1,4 @@
-// Values come back equal or are refused, and have the forms of lib/docs/values.md.
+// Values come back equal or are refused, and have the forms of lib/docs/entities/values.md.
 #include <random>
 
 #include "entities.hpp"

@@ -3,7 +3,6 @@
 #include "base/random.hpp"
 #include "core/coordinator/shard_needs.hpp"
 #include "core/placement/least_shards.hpp"
-#include "core/placement/release_book.hpp"
 #include "core/placement/worker_shares.hpp"
 
 namespace shardbus::placement {
@@ -53,34 +52,6 @@ TEST(WorkerShares, GiveANodeShardsInProportionToItsWorkers) {
   EXPECT_EQ(std::ranges::count(least_shards(view), NodeKey{2}, &PlacementMove::to), 64);
   view.owners.resize(2);
   EXPECT_EQ(std::ranges::count(least_shards(view), NodeKey{2}, &PlacementMove::to), 1);
-}
-
-TEST(ReleaseBook, ADeploymentNeedsTwoVersionsAtOnce) {
-  const auto of = [](std::uint32_t version) { return Profile::of(version, std::nullopt); };
-  ReleaseBook book;
-  const Time now = Time{} + ReleaseBook::kGrace;
-  book.set_running(now, {of(2), of(0)});
-  book.set_running(now, {of(1)});
-  EXPECT_FALSE(book.is_deploying(now));
-  book.set_running(now, {of(1), of(2)});
-  book.set_running(now, {});
-  book.set_running(now + ReleaseBook::kGrace / 2, {of(1)});
-  EXPECT_TRUE(book.is_deploying(now + ReleaseBook::kGrace / 2));
-  EXPECT_FALSE(book.is_deploying(now + ReleaseBook::kGrace));
-}
-
-TEST(ReleaseBook, ExpectsAReleaseForTheGracePeriod) {
-  ReleaseBook book;
-  const Need gift{2, method_hash("gift")};
-  book.set_running({}, {kOldRelease, Profile{}});
-  EXPECT_FALSE(book.expects({}, gift));
-  book.set_running({}, {kOldRelease, kNewRelease});
-  const Time gone = Time{} + 5 * ReleaseBook::kGrace;
-  book.set_running(gone, {kOldRelease});
-  book.set_running(gone + ReleaseBook::kGrace / 2, {kOldRelease});
-  EXPECT_TRUE(book.expects(gone + ReleaseBook::kGrace / 2, gift));
-  EXPECT_FALSE(book.expects(gone + ReleaseBook::kGrace, gift));
-  EXPECT_EQ(book.count(gone + ReleaseBook::kGrace), 1);
 }
 
 TEST(ShardNeeds, KeepAShardWithTheNewReleaseUntilEveryNodeHasIt) {

@@ -73,6 +73,13 @@ TEST(QueueMeterTest, AQueueThatKeepsItsDeadlinesIsAnsweredInFull) {
   EXPECT_EQ(model.answered, 2360);
 }
 
+TEST(WithinQueueTest, AQueueThatRefusesOthersGivesUpOnADoubtfulAskInTimeToBeHeard) {
+  WithinQueue near_the_head{.waited = 18s, .left = 2s, .expected_wait = 1s};
+  EXPECT_FALSE(near_the_head.is_hopeless(75ms));
+  near_the_head.refusing = true;
+  EXPECT_TRUE(near_the_head.is_hopeless(75ms));
+}
+
 TEST(QueueMeterTest, OneOutageDoesNotSetThePace) {
   QueueMeter meter({});
   for (const auto time : {0ms, 60'000ms, 60'001ms, 60'002ms}) meter.on_served(Time{time});

@@ -1,0 +1,26 @@
+// The presets of a defined type.
+#include "shardbus/define.hpp"
+
+namespace shardbus::detail {
+
+TypeOptions with_presets(TypeOptions options, Presets presets) {
+  constexpr std::chrono::minutes kIdleTimeout(5);
+  options.strict_state = true;
+  if (options.persistence == Persistence::none) options.persistence = presets.persistence;
+  // Passivation would make the cluster forget an entity that it is to remember.
+  if (presets.idles && !options.remember && options.lifecycle.idle_timeout.count() == 0)
+    options.lifecycle.idle_timeout = kIdleTimeout;
+  return options;
+}
+
+EntityType as_defined(EntityType type, Presets presets) {
+  type.create.target<DescribedFactory>()->outline.defined = true;
+  if (presets.persistence == Persistence::none && type.options.persistence != Persistence::none) {
+    type.refusal = {Errc::invalid_argument,
+                    "its definition is `in_memory`, but TypeOptions::persistence is set; remove "
+                    "one of them"};
+  }
+  return type;
+}
+
+}  // namespace shardbus::detail

@@ -1,0 +1,109 @@
+// What this node knows about the releases of one type.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "base/model/workforce.hpp"
+#include "core/release/gaps.hpp"
+
+namespace shardbus::runtime {
+
+// The history is the stored one, followed by the releases of this node's hosts that are not stored
+// yet. A durable type's host runs nothing until its release is stored and the other hosting nodes
+// have read that, so none of them is surprised by its data or messages.
+class TypeReleases {
+ public:
+  struct Stored {
+    release::History history;
+    std::uint64_t revision = 0;
+  };
+  // From gossip.
+  struct Others {
+    std::vector<Profile> profiles;
+    std::uint64_t oldest_revision = 0, newest_revision = 0;  // 0: no node has named one
+    friend bool operator==(const Others&, const Others&) = default;
+  };
+
+  // --- inputs; each returns whether anything has changed ---
+  // The profiles of this node's hosts. The descriptions include those of the hosts that are
+  // leaving, because they still run turns.
+  bool set_own(std::vector<Profile> profiles, std::vector<release::DescriptionPtr> descriptions,
+               std::int64_t now_ms);
+  bool set_durable(bool durable);
+  bool set_others(Others others);
+  // `current`: it was read just now. Otherwise it only serves to refuse hosts.
+  bool set_stored(Stored stored, bool current);
+  // The store may have a later history, although no node has named its revision.
+  void doubt() { doubted_ = true; }
+  void clear_doubt() { doubted_ = false; }
+  void on_written(Stored stored);
+  // For a history that is not stored: that of a type in memory, or one that the store cannot keep.
+  void learn(release::DescriptionPtr description, std::int64_t now_ms);
+  void keep_in_memory();
+  void retire_in_memory(std::uint64_t digest);
+
+  // --- for the keeper ---
+  [[nodiscard]] bool is_durable() const { return durable_ && !in_memory_; }
+  [[nodiscard]] bool is_hosted() const { return !own_.empty(); }
+  [[nodiscard]] bool is_current() const { return current_ && is_durable(); }
+  // Whether the store may have a history that differs from this node's.
+  [[nodiscard]] bool is_outdated() const;
+  [[nodiscard]] bool has_unstored() const { return unstored_; }
+  // 0 unless it has been read from the store.
+  [[nodiscard]] std::uint64_t revision() const { return is_current() ? stored_.revision : 0; }
+  // One that runs elsewhere, and that the history lacks; 0 if there is none.
+  [[nodiscard]] std::uint64_t unknown_release() const;
+
+  // --- for routing ---
+  [[nodiscard]] const release::History& history() const { return history_; }
+  // Why a host of this release is refused; empty if it is not.
+  [[nodiscard]] std::string refusal(const release::Description& candidate) const {
+    return candidate.defined ? history_.conflict(candidate) : "";
+  }
+  [[nodiscard]] bool may_serve(std::uint64_t digest) const {
+    return held_back_.empty() || !held_back_.contains(digest);
+  }
+  [[nodiscard]] bool holds_any_back() const { return !held_back_.empty(); }
+  // Whether one release runs, and no other has anything that it lacks.
+  [[nodiscard]] bool is_sole() const { return sole_; }
+  // Whether some running release lacks something of another one.
+  [[nodiscard]] bool has_gaps() const { return !gaps_.empty(); }
+  [[nodiscard]] const std::map<std::uint64_t, release::Gaps>& gaps() const { return gaps_; }
+  // Null if it has none. The result is valid until the next input.
+  [[nodiscard]] const release::Gaps* gaps_of(std::uint64_t digest) const {
+    const auto found = gaps_.find(digest);
+    return found == gaps_.end() ? nullptr : &found->second;
+  }
+  // Counts the changes of `gaps` and `running`.
+  [[nodiscard]] std::uint64_t generation() const { return generation_; }
+  // Anywhere in the cluster; distinct.
+  [[nodiscard]] const std::vector<Profile>& running() const { return running_; }
+  [[nodiscard]] bool runs(std::uint64_t digest) const;
+  [[nodiscard]] bool runs_one_with(const Need& need) const;
+  // Whether this node has seen it run beside another release, as a canary does.
+  [[nodiscard]] bool ran_beside_another(std::uint64_t digest) const {
+    return accompanied_.contains(digest);
+  }
+
+ private:
+  void rebuild();
+  void extend_history(const std::set<std::uint64_t>& in_use);
+  void find_gaps(const std::set<std::uint64_t>& in_use);
+
+  Stored stored_;
+  bool current_ = false, durable_ = false, in_memory_ = false, unstored_ = false, sole_ = true,
+       doubted_ = false;
+  std::vector<Profile> own_profiles_;
+  std::vector<release::DescriptionPtr> own_;
+  std::vector<release::Release> lost_;  // by a database that went back in time
+  std::int64_t own_since_ms_ = 0;
+  Others others_;
+  release::History history_;
+  std::vector<Profile> running_;
+  std::set<std::uint64_t> held_back_, accompanied_;
+  std::map<std::uint64_t, release::Gaps> gaps_;
+  std::uint64_t generation_ = 1;
+};
+
+}  // namespace shardbus::runtime

@@ -1,0 +1,216 @@
+#include "runtime/data/release_keeper.hpp"
+
+#include "wire/fields.hpp"
+#include "wire/outgoing.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+// Between two looks for a release that another node has announced, and may not have stored yet.
+constexpr Duration kReleaseRetry = milliseconds(50);
+constexpr Duration kReleaseRetryAfterFailure = milliseconds(250);
+
+release::DescriptionPtr description_in(std::string_view reply) {
+  wire::Cursor in(reply);
+  release::DescriptionPtr found;
+  wire::read_map(in, [&](std::string_view key) {
+    if (key != "description") return false;
+    if (auto read = release::read_description(in.bytes(reply.size()))) found = *read;
+    return true;
+  });
+  return found;
+}
+
+}  // namespace
+
+ReleaseKeeper::ReleaseKeeper(DataContext& context, Parts parts)
+    : context_(context), parts_(parts), store_(context, parts.entities.table.completions()) {}
+
+void ReleaseKeeper::step() {
+  while (parts_.catalog.has_release_news()) {
+    for (const std::string& name : parts_.catalog.take_release_news()) apply(name);
+    next_attempt_ = std::max(context_.now, not_before_);
+  }
+  if (next_attempt_ > context_.now) return;
+  next_attempt_ = kNever;
+  const bool has_store = context_.config.store.custom != nullptr;
+  std::erase_if(unchecked_, [this](const std::string& type) {
+    return !parts_.catalog.releases().at(type).is_durable();
+  });
+  if (has_store && !store_.busy() && (!unchecked_.empty() || !write())) read();
+  if (!asking_) ask_a_peer();
+}
+
+void ReleaseKeeper::apply(const std::string& name) {
+  const TypeInfo* const known = parts_.catalog.find(name);
+  if (known == nullptr || (!known->hosted() && !known->releases->is_hosted())) return;
+  TypeInfo& type = parts_.catalog.at(known->index);
+  refuse_hosts(type);
+  EntityKind& kind = parts_.entities.table.kind(type);
+  if (type.local) {
+    // A durable entity's messages always have turns. Those of others need them to be routed.
+    const bool routes =
+        type.description != nullptr && kind.durable == nullptr && !type.releases->is_sole();
+    if (std::exchange(kind.routes, routes) != routes)
+      parts_.entities.activations.configure(kind, kind.behaviour);
+  }
+  parts_.entities.table.unpause(Pause::no_store);
+  for (const std::unique_ptr<Work>& work : parts_.entities.table.works()) {
+    if (work->cell != nullptr && &work->shard->kind == &kind && work->lacks_host())
+      parts_.entities.table.schedule(*work);
+  }
+  const bool withdrawn = type.local && type.description != nullptr &&
+                         !type.releases->refusal(*type.description).empty();
+  const bool same = type.workers.history == type.releases->revision() && type.refused == withdrawn;
+  type.workers.history = type.releases->revision();
+  type.refused = withdrawn;
+  if (!same) parts_.catalog.announce();
+}
+
+// They attached before this node had read the releases that they conflict with.
+void ReleaseKeeper::refuse_hosts(TypeInfo& type) {
+  if (!type.releases->holds_any_back()) return;
+  if (type.local && type.description != nullptr && !type.refused) {
+    if (const Status refusal = parts_.catalog.check_release(type.name, *type.description); !refusal)
+      context_.listener->log(LogLevel::error, "host.failed",
+                             "type=" + type.name + " error=" + refusal.text());
+  }
+  for (Worker* const worker : parts_.workers.hosts_of(type)) {
+    const release::DescriptionPtr description = worker->descriptions[type.index];
+    if (description == nullptr) continue;
+    if (const Status refusal = parts_.catalog.check_release(type.name, *description); !refusal)
+      parts_.front.dismiss(worker->session, refusal.text());
+  }
+}
+
+void ReleaseKeeper::read() {
+  std::vector<std::string> types;
+  for (const auto& [name, releases] : parts_.catalog.releases()) {
+    if (releases.is_outdated() || unchecked_.contains(name)) types.push_back(name);
+  }
+  if (types.empty()) return;
+  for (const std::string& type : types) parts_.catalog.begin_reading_releases(type);
+  store_.read(std::move(types), [this](Result<ReleaseStore::Read> found) {
+    next_attempt_ = not_before_ =
+        context_.now + (found ? kReleaseRetry : kReleaseRetryAfterFailure);
+    if (!found) return end_retirements(found.error());
+    for (auto& [name, stored] : *found) {
+      const bool was_unchecked = unchecked_.erase(name) > 0;
+      if (!stored) {
+        give_up_storing(name, stored.error());
+      } else if (parts_.catalog.set_stored_releases(name, std::move(*stored)) && !was_unchecked) {
+        not_before_ = {};
+      }
+    }
+  });
+}
+
+bool ReleaseKeeper::write() {
+  ReleaseStore::Histories changed;
+  for (const auto& [name, releases] : parts_.catalog.releases()) {
+    const bool retires = std::ranges::count(retiring_, name, &Retirement::type) > 0;
+    if (!releases.is_current() || (!releases.has_unstored() && !retires)) continue;
+    changed[name] = {releases.history(), releases.revision()};
+  }
+  if (changed.empty()) return false;
+  for (Retirement& one : std::exchange(retiring_, {})) {
+    const auto found = changed.find(one.type);
+    if (found != changed.end())
+      found->second.history.retire(one.digest, found->second.revision + 1);
+    (found == changed.end() ? retiring_ : being_retired_).push_back(std::move(one));
+  }
+  store_.write(changed, [this, changed](const Status& outcome) { on_written(changed, outcome); });
+  return true;
+}
+
+void ReleaseKeeper::on_written(const ReleaseStore::Histories& written, const Status& outcome) {
+  next_attempt_ = not_before_ = context_.now;
+  for (const auto& [name, stored] : written) {
+    if (outcome) {
+      parts_.catalog.change_releases(name).on_written({stored.history, stored.revision + 1});
+    } else if (outcome.cause() == kCauseRowRefused) {
+      give_up_storing(name, outcome);
+    } else {
+      unchecked_.insert(name);
+    }
+  }
+  for (Retirement& one : std::exchange(being_retired_, {})) {
+    if (outcome.code() == Errc::busy) {
+      retiring_.push_back(std::move(one));
+    } else {
+      if (outcome) announce_retirement(one.type);
+      one.done(outcome);
+    }
+  }
+  if (!outcome && outcome.code() != Errc::busy)
+    next_attempt_ = not_before_ = context_.now + kReleaseRetryAfterFailure;
+}
+
+// Only the hosts of a type gossip its revision, and this node may be none of them.
+void ReleaseKeeper::announce_retirement(const std::string& type) {
+  for (const NodeInfo& peer : parts_.links.nodes())
+    ask(peer.name, "reread_releases", {{"type", type}}, [](const ReplyView& /*reply*/) {});
+}
+
+void ReleaseKeeper::ask(const std::string& peer, std::string_view method,
+                        const std::map<std::string, std::string>& arguments, ReplyCallback done) {
+  constexpr milliseconds kPatience{2000};
+  std::string request;
+  wire::Writer out(request);
+  out.map(arguments.size());
+  for (const auto& [key, value] : arguments) {
+    out.str(key);
+    out.str(value);
+  }
+  wire::Message message = wire::message_of({"$node", peer, method, request}, wire::Kind::ask, 0,
+                                           static_cast<std::uint32_t>(kPatience.count()));
+  (void)parts_.router.submit_ask(message, context_.now + kPatience, std::move(done));
+}
+
+void ReleaseKeeper::end_retirements(const Status& outcome) {
+  for (const Retirement& one : std::exchange(retiring_, {})) one.done(outcome);
+}
+
+// Serving without a stored history is what earlier releases of the node did.
+void ReleaseKeeper::give_up_storing(const std::string& type, const Status& why) {
+  context_.listener->log(LogLevel::error, "release.not_stored",
+                         "type=" + type + " error=" + why.message());
+  parts_.catalog.change_releases(type).keep_in_memory();
+  end_retirements(why);
+}
+
+void ReleaseKeeper::retire(const std::string& type, std::uint64_t digest,
+                           std::function<void(Status)> done) {
+  constexpr std::size_t kRetiringMax = 64;
+  if (retiring_.size() >= kRetiringMax)
+    return done({Errc::busy, "too many releases are being retired"});
+  TypeReleases& releases = parts_.catalog.change_releases(type);
+  if (!releases.is_durable()) {
+    releases.retire_in_memory(digest);
+    return done({});
+  }
+  retiring_.push_back({type, digest, std::move(done)});
+  unchecked_.insert(type);
+}
+
+// Any node that has heard of a release can describe it, so they are asked in turn.
+void ReleaseKeeper::ask_a_peer() {
+  const std::vector<NodeInfo> peers = parts_.links.nodes();
+  for (const auto& [name, releases] : parts_.catalog.releases()) {
+    const std::uint64_t digest = releases.unknown_release();
+    if (releases.is_durable() || !releases.is_hosted() || digest == 0 || peers.empty()) continue;
+    asking_ = true;
+    ask(peers[next_peer_++ % peers.size()].name, "describe",
+        {{"type", name}, {"release", release::digest_text(digest)}},
+        [this, type = name](const ReplyView& reply) {
+          asking_ = false;
+          next_attempt_ = std::min(next_attempt_, context_.now + kReleaseRetry);
+          if (const release::DescriptionPtr found =
+                  reply.ok() ? description_in(reply.payload) : nullptr)
+            parts_.catalog.change_releases(type).learn(found, parts_.catalog.wall_ms());
+        });
+    return;
+  }
+}
+
+}  // namespace shardbus::runtime

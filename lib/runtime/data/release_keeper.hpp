@@ -1,0 +1,62 @@
+// Keeps this node's knowledge of releases in step with the store and with the other nodes.
+#pragma once
+
+#include "runtime/data/front_door.hpp"
+#include "runtime/durable/release_store.hpp"
+
+namespace shardbus::runtime {
+
+// Every change of a TypeReleases is followed by `step`, which lets the type's hosts and entities
+// act on it. A durable type's history is in the store. That of a type in memory is learnt from the
+// nodes that run its releases, and ends with this node.
+class ReleaseKeeper {
+ public:
+  struct Parts {
+    Catalog& catalog;
+    EntityRuntime& entities;
+    WorkerDirectory& workers;
+    FrontDoor& front;
+    Links& links;
+    Router& router;
+  };
+  ReleaseKeeper(DataContext& context, Parts parts);
+
+  void step();
+  [[nodiscard]] Time next_deadline() const {
+    return parts_.catalog.has_release_news() ? context_.now : next_attempt_;
+  }
+  // The release must not run, and must be one that History::losses_of accepts. `done` gets ok once
+  // that is stored, or the store's error.
+  void retire(const std::string& type, std::uint64_t digest, std::function<void(Status)> done);
+
+ private:
+  struct Retirement {
+    std::string type;
+    std::uint64_t digest = 0;
+    std::function<void(Status)> done;
+  };
+
+  void apply(const std::string& name);
+  void refuse_hosts(TypeInfo& type);
+  void read();
+  bool write();
+  void on_written(const ReleaseStore::Histories& written, const Status& outcome);
+  void end_retirements(const Status& outcome);
+  void give_up_storing(const std::string& type, const Status& why);
+  void announce_retirement(const std::string& type);
+  void ask(const std::string& peer, std::string_view method,
+           const std::map<std::string, std::string>& arguments, ReplyCallback done);
+  void ask_a_peer();
+
+  DataContext& context_;
+  Parts parts_;
+  ReleaseStore store_;
+  std::set<std::string> unchecked_;  // types whose history is to be read before it is written
+  std::vector<Retirement> retiring_, being_retired_;
+  Time next_attempt_ = kNever;
+  Time not_before_{};
+  std::size_t next_peer_ = 0;
+  bool asking_ = false;
+};
+
+}  // namespace shardbus::runtime
