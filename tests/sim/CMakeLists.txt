@@ -40,7 +40,7 @@ foreach(policy IN ITEMS static-quorum keep-oldest keep-oldest-alone down-all lea
 endforeach()
 shardbus_seeds(plain --seeds 5)
 shardbus_seeds(durable --durable --seeds 5)
-foreach(mode IN ITEMS rollbacks versions watches)
+foreach(mode IN ITEMS releases rollbacks versions watches)
   shardbus_seeds(${mode} --${mode} --seeds 4)
 endforeach()
 shardbus_seeds(enqueue --enqueue --versions --seeds 3)
@@ -64,6 +64,7 @@ shardbus_seeds(rejoin_without_worker --durable --seed 248850481601 --seeds 1)
 # In these, a handler delays a merge while it asks the other shard, which has no worker.
 shardbus_seeds(merge_with_unused_shard --splits --seed 612277975 --seeds 1)
 shardbus_seeds(merge_without_host --splits --seed 612273907 --seeds 1)
+# A merge also meets a handler that outlasts handoff_timeout, in a worker without `transfer`.
 shardbus_seeds(merge_from_no_host --splits --seed 712270145 --seeds 1)
 
 # In these an ask is queued for seconds while the node that it came through leaves.
@@ -179,6 +180,7 @@ shardbus_new_seeds(new_seeds_quiescent --quiescent)
 shardbus_new_seeds(new_seeds_overload --overload)
 shardbus_new_seeds(new_seeds_durable_overload --overload --versions)
 shardbus_new_seeds(new_seeds_durable --durable)
+shardbus_new_seeds(new_seeds_releases --releases)
 shardbus_new_seeds(new_seeds_versions --versions)
 shardbus_new_seeds(new_seeds_rollbacks --rollbacks)
 shardbus_new_seeds(new_seeds_enqueue --enqueue)

@@ -6,7 +6,7 @@
 
 #include "base/random.hpp"
 #include "shardbus/entity.hpp"
-#include "sim/books.hpp"
+#include "sim/account_releases.hpp"
 
 namespace shardbus::sim {
 
@@ -24,7 +24,8 @@ struct Branch {
   bool versions = false;  // workers of two releases run, and credits may fail and be redelivered
   bool has_canary = false;
   bool watched = false;
-  bool refusals = false;  // see Bank::start_refusals
+  bool refusals = false;                 // see Bank::start_refusals
+  std::optional<AddedField> releases{};  // the two releases have one version
 
   // Half of each type's accounts never have a refused write, so nothing excuses their failures.
   [[nodiscard]] bool may_be_refused(std::size_t account) const {

@@ -41,6 +41,21 @@ void Bank::add_worker() {
       std::make_unique<DurableWorker>(world_.next_worker(), branch_, config.types, config.breaks));
 }
 
+void Bank::start_releases() {
+  branch_.releases.emplace();
+  add_canary_soon();
+}
+
+// A release that the cluster saw first would count as the earlier one.
+void Bank::add_canary_soon() {
+  world_.after(milliseconds(branch_.random.below(1000)), [this] {
+    const auto attached = std::ranges::count(world_.config().types, true, &HostedType::attached);
+    if (std::ssize(branch_.releases->served_types) < attached) return add_canary_soon();
+    branch_.has_canary = true;
+    add_worker();
+  });
+}
+
 void Bank::start_refusals() {
   branch_.refusals = true;
   world_.database().refuse_if([this](const store::Fence& fence, const store::EntityWrite& write) {
@@ -117,6 +132,7 @@ void Bank::enqueue_some(Origin from) {
   floods_left_ = random.chance(0.005) ? 3 : std::max(0, floods_left_ - 1);
   const bool floods = floods_left_ > 0;
   const std::size_t account = floods ? 0 : any_account();
+  if (stored_.is_held_back(account)) return;
   for (auto left = floods ? 48 : random.below(4); left > 0; --left) {
     send(from, {branch_.books.add({.kind = BankRequest::Kind::transfer,
                                    .account = account,
@@ -300,6 +316,7 @@ void Bank::failed(Attempt attempt, const ReplyView& reply) {
   const ErrorInfo& info = error_info(reply.error);
   if (!info.may_have_happened) branch_.books.denied(attempt.request, attempt.last_error);
   if (reply.error == Errc::store_unavailable) branch_.ledger.count("store_errors");
+  if (reply.error == Errc::mailbox_full && request.enqueued) stored_.refused(attempt.request);
   const bool by_handler =
       reply.error == Errc::handler_failed || reply.error == Errc::invalid_argument;
   const bool fails = request.ending == BankRequest::Ending::throws ||

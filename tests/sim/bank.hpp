@@ -20,6 +20,8 @@ class Bank {
 
   // It hosts the types that are attached.
   void add_worker();
+  // Before the first worker. See account_releases.hpp.
+  void start_releases();
   // Callers also send transfers as stored tells.
   void start_enqueueing() { enqueues_ = true; }
   // Some requests, and all poison tells, make changes that the database refuses.
@@ -50,6 +52,7 @@ class Bank {
     std::uint64_t pick;  // see World::call_from
   };
 
+  void add_canary_soon();
   void call_later();
   void call(Origin from);
   void enqueue_some(Origin from);

@@ -1,5 +1,7 @@
 #include "sim/books.hpp"
 
+#include "sim/account_releases.hpp"
+
 #include "wire/headers.hpp"
 
 #include <array>
@@ -112,7 +114,7 @@ void Books::escaped(const char* what, std::size_t posting) {
 
 bool Books::refuses(const store::EntityWrite& write) const {
   const auto is_tainted = [this](const std::string& data) {
-    std::size_t at = unpack<PostingValue>(data).value().first;
+    std::size_t at = read_state(data).value.first;
     while (!postings_[at].committed && !postings_[at].unstorable) at = postings_[at].parent;
     return postings_[at].unstorable;
   };
@@ -126,7 +128,7 @@ void Books::landed(const store::EntityWrite& write) {
     commit_to(account, unpack<PostingValue>(event.data).value().first);
   }
   if (write.state && write.state->data != nullptr) {
-    const std::size_t head = unpack<PostingValue>(*write.state->data).value().first;
+    const std::size_t head = read_state(*write.state->data).value.first;
     if (!postings_[head].committed) commit_to(account, head);
     if (postings_[head].revision != write.state->revision) {
       fail(head, "is stored as revision " + std::to_string(write.state->revision));
@@ -241,7 +243,7 @@ void Books::commit_reminder(std::size_t number) {
 
 std::int64_t Books::stored_balance(std::size_t account, const store::StoredEntity& stored) {
   PostingValue state;
-  if (stored.state.data != nullptr) state = unpack<PostingValue>(*stored.state.data).value();
+  if (stored.state.data != nullptr) state = read_state(*stored.state.data).value;
   for (const store::Event& event : stored.events) {
     const auto [number, change] = unpack<PostingValue>(event.data).value();
     if (postings_[number].parent != state.first) fail(number, "is stored after a gap");

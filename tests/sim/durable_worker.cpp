@@ -37,13 +37,15 @@ DurableWorker::DurableWorker(const PeerContext& context, Branch& branch,
   hello.process.id = std::to_string(context.seed);
   hello.process.addresses =
       branch.random.chance(0.5) ? 1U : static_cast<std::uint32_t>(context.machines);
-  install(std::exchange(branch.has_canary, true) ? 1 : 2);
+  is_canary_ = branch.releases ? branch.has_canary : !std::exchange(branch.has_canary, true);
+  install(is_canary_ ? 2 : 1);
 }
 
 void DurableWorker::install(std::uint32_t version) {
   version_ = version;
   for (auto& [type, behaviour] : session_.hello().behaviours) {
-    behaviour.version = version;
+    behaviour.version = branch_.releases ? 1 : version;
+    if (branch_.releases) behaviour.description = description_of_release(version);
     behaviour.handlers = {"write", "read", "slow_write", "slow_read",
                           "audit", "ring", "poison",     "credit"};
     if (version > 1) behaviour.handlers->emplace_back(kNewCredit);
@@ -299,7 +301,11 @@ void DurableWorker::on_session_end() {
   if (!activations_.empty()) branch_.ledger.count("workers_lost");
   calls_.on_session_end();
   activations_.clear();
-  if (branch_.versions && branch_.random.chance(0.1)) install(2);
+  if (branch_.releases) {  // the canary stays, because its stored messages have to drain
+    if (branch_.has_canary && !is_canary_ && branch_.random.chance(0.4)) install(3 - version_);
+  } else if (branch_.versions && branch_.random.chance(0.1)) {
+    install(2);
+  }
 }
 
 }  // namespace shardbus::sim

@@ -69,7 +69,8 @@ class DurableWorker final : public WorkerSession::Host {
 
   Branch& branch_;
   Breaks breaks_;
-  std::uint32_t version_ = 1;
+  std::uint32_t version_ = 1;  // or with Branch::releases, the release
+  bool is_canary_ = false;
   std::map<std::uint64_t, Activation> activations_;
   WorkerSession session_;
   WorkerCalls calls_;

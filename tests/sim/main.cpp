@@ -72,6 +72,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.entities != 0) command += " --entities " + std::to_string(options.entities);
   if (options.durable) command += " --durable";
   if (options.workers) command += " --workers";
+  if (options.releases) command += " --releases";
   if (options.versions) command += " --versions";
   if (options.rollbacks) command += " --rollbacks";
   if (options.overload) command += " --overload";
@@ -302,6 +303,8 @@ void add_options(CLI::App& app, Options& options) {
       ->capture_default_str();
   app.add_flag("--durable", run.scenario.durable, "a bank of durable entities, with store faults");
   app.add_flag("--workers", run.scenario.workers, "as --durable, with every account in a worker");
+  app.add_flag("--releases", run.scenario.releases,
+               "as --versions; a release adds a field, and is rolled back");
   app.add_flag("--versions", run.scenario.versions, "as --workers, with two releases of them");
   app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
   app.add_flag("--quiescent", run.scenario.quiescent,

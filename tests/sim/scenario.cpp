@@ -22,6 +22,7 @@ constexpr Duration kOperatorAfter = 3s;
 constexpr Duration kSidesAfter = 15s;
 constexpr std::uint64_t kLargeSalt = 0x1a29e57a7e5;
 constexpr std::uint64_t kLimitsSalt = 0x11b175;
+constexpr std::uint64_t kQueueLimitSalt = 0x90e0e;
 constexpr std::uint64_t kStrictSalt = 0x57121c7;
 constexpr std::uint64_t kOrdersSalt = 0x08de85;
 constexpr std::uint64_t kPeersSalt = 0x9ee25;
@@ -49,6 +50,7 @@ class Scenario {
   explicit Scenario(const ScenarioOptions& options)
       : options_(options), random_(options.seed * 2 + 1), world_(make_config()) {
     NetworkConfig network = make_network();
+    if (options_.enqueue) draw_queue_limit(network);
     if (world_.config().workload.features.large_states)
       network.bytes_per_second = mix_.lossless ? 25'000'000 : 2'500'000;
     world_.network().configure(network);
@@ -57,6 +59,7 @@ class Scenario {
       bank_ = std::make_unique<Bank>(world_, calls, options_.versions, options_.watches);
     if (options_.enqueue) bank_->start_enqueueing();
     if (options_.refusals) bank_->start_refusals();
+    if (options_.releases) bank_->start_releases();
     if (options_.slot_ids) bank_->use_slot_ids();
   }
 
@@ -94,6 +97,7 @@ class Scenario {
     config.seed = options_.seed;
 
     config.breaks = breaks_named(options_.break_name);
+    options_.versions = options_.versions || options_.releases;
     options_.workers = options_.workers || options_.versions || config.breaks.stale_output;
     options_.rollbacks =
         options_.rollbacks || config.breaks.history_unchecked || config.breaks.timeline_unnamed;
@@ -274,6 +278,14 @@ class Scenario {
     shorten(config.data.ping_interval, 250, 3);
     shorten(config.data.handoff_timeout, 10, 9);
     shorten(config.data.held_wait, 500, 5);
+  }
+
+  // On a network that stalls, an entity handles fewer messages than it is sent. Only a limit then
+  // slows the producers, as it would in production.
+  void draw_queue_limit(const NetworkConfig& network) {
+    Random random(options_.seed ^ kQueueLimitSalt);
+    if (network.tail > 0 || random.chance(0.3))
+      world_.limit_stored_tells(random.between(1, std::uint64_t{4} << random.below(7)));
   }
 
   // Limits that a few messages reach.

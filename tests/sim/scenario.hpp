@@ -24,6 +24,7 @@ struct ScenarioOptions {
   bool plain = false;          // only plain handlers: no workers, and clients only if durable
   bool durable = false;        // the bank instead of the counters
   bool workers = false;        // the bank, with all of its accounts in workers
+  bool releases = false;       // as `versions`, with an added field instead of a version
   bool versions = false;       // likewise, during a deployment
   bool rollbacks = false;      // the bank, on a database that loses commits
   bool overload = false;

@@ -17,6 +17,17 @@ void StoredTells::acknowledged(std::size_t request) {
   Tell& tell = tells_.at(request);
   tell.acknowledged = std::min(tell.acknowledged, ++steps_);
   ledger_.count("stored_tells");
+  refused_.erase(request);
+}
+
+void StoredTells::refused(std::size_t request) {
+  ledger_.count("full_queues");
+  if (books_.request(request).retried) refused_.insert(request);
+}
+
+bool StoredTells::is_held_back(std::size_t account) const {
+  return std::ranges::any_of(
+      refused_, [&](std::size_t request) { return books_.request(request).account == account; });
 }
 
 void StoredTells::landed(const store::EntityWrite& write) {

@@ -13,6 +13,9 @@ class StoredTells {
   // For each attempt.
   void sent(std::size_t request, NodeKey sender);
   void acknowledged(std::size_t request);
+  // The queue was full. A producer then makes no new messages until that one has got through.
+  void refused(std::size_t request);
+  [[nodiscard]] bool is_held_back(std::size_t account) const;
   // A write of a queue.
   void landed(const store::EntityWrite& write);
   // See MemoryDatabase::detach_standby.
@@ -37,6 +40,7 @@ class StoredTells {
   const Books& books_;
   Ledger& ledger_;
   std::map<std::size_t, Tell> tells_;  // by request
+  std::set<std::size_t> refused_;
   std::uint64_t steps_ = 0;
 };
 

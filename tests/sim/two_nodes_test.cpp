@@ -1,5 +1,6 @@
 // Clusters of two under each downing policy: what is left when a process dies, when a machine is
-// lost without a word, and when only the link is cut. The table stands in bin/docs/failures.md.
+// lost without a word, and when only the link is cut. The table stands in
+// lib/docs/recover/failures.md.
 #include <gtest/gtest.h>
 
 #include "sim/world.hpp"

@@ -51,7 +51,7 @@ WorkerAccount::WorkerAccount(Branch& branch, std::string_view id, std::string_vi
   revision_ = in.uint();
   state_revision_ = in.uint();
   std::uint64_t newest = in.uint();
-  if (!in.take_nil()) account_.load(in.bytes(kChangeBytesMax));
+  if (!in.take_nil()) load(id, in.bytes(kChangeBytesMax));
   for (std::uint32_t left = in.array(); left > 0; --left) {
     in.array();
     newest = std::max(newest, in.uint());
@@ -59,8 +59,19 @@ WorkerAccount::WorkerAccount(Branch& branch, std::string_view id, std::string_vi
   }
   if (!in.ok()) branch.ledger.fail(std::string(id) + " is activated with malformed data");
   if (newest > version) branch.ledger.fail(std::string(id) + " is given to too old a worker");
+  if (branch.releases && version == 1)
+    branch.releases->served_types.insert(branch.type_of(Books::account_of(id)).name);
   if (revision_ > 0 && newest < version) branch.ledger.count("upgraded_accounts");
   reported_ = account_.state();
+}
+
+void WorkerAccount::load(std::string_view id, std::string_view stored) {
+  const ReleasedState state = read_state(stored);
+  account_.load(std::string(pack(state.value)));
+  if (!branch_.releases) return;
+  const std::string fault = branch_.releases->fault_in(state, version_, branch_.books);
+  if (!fault.empty()) branch_.ledger.fail(std::string(id) + " " + fault);
+  if (state.mark && state.mark != state.value.first) branch_.ledger.count("carried_fields");
 }
 
 std::optional<std::string> WorkerAccount::take_changes() {
@@ -71,9 +82,12 @@ std::optional<std::string> WorkerAccount::take_changes() {
   const std::uint64_t every = by_state ? 1 : options_.durability.snapshot_every;
   if (every != 0 && revision_ - state_revision_ >= every) {
     state_revision_ = revision_;
-    changes_.state = std::make_shared<const std::string>(pack(reported_));
+    const auto mark = version_ > 1 ? std::optional(reported_.first) : std::nullopt;
+    changes_.state = std::make_shared<const std::string>(
+        branch_.releases ? packed_state({reported_, mark}) : std::string(pack(reported_)));
   }
-  return packed_changes(std::exchange(changes_, {}), version_);
+  if (branch_.releases && version_ > 1) branch_.releases->on_posted(reported_.first);
+  return packed_changes(std::exchange(changes_, {}), branch_.releases ? 1 : version_);
 }
 
 void WorkerAccount::emit(PostingValue event) {

@@ -22,6 +22,7 @@ class WorkerAccount final : public Account::Effects {
 
  private:
   [[nodiscard]] std::uint64_t revision() const override { return revision_; }
+  void load(std::string_view id, std::string_view stored);
   void emit(PostingValue event) override;
   void passivate() override { passivates_ = true; }
   void tell(std::size_t account, std::string_view method, PostingValue value) override;

@@ -128,6 +128,8 @@ class World : private WireEvents {
   [[nodiscard]] Checker& checker() { return checker_; }
   [[nodiscard]] Database& database() { return database_; }
   [[nodiscard]] const WorldConfig& config() const { return config_; }
+  // For the nodes that start afterwards.
+  void limit_stored_tells(std::size_t limit) { config_.data.stored_tells_per_entity = limit; }
   [[nodiscard]] const Events& clock() const { return events_; }
   [[nodiscard]] Ledger& ledger() { return ledger_; }
   [[nodiscard]] const Ledger& ledger() const { return ledger_; }
