@@ -1,6 +1,6 @@
 """Writes each package's error table from its template and include/shardbus/errors.def.
 
-With --check it only compares. README.md describes the templates.
+With --check it only compares. lib/wire/PACKAGES.md describes the templates.
 """
 
 import pathlib

@@ -16,7 +16,8 @@ def test_the_documented_sql_works_and_uses_its_index(cluster, server):
     url = server.new_database()
     node, _ = serve(cluster, url)
     put(node, {name: {"city": "Oslo", "free": 2} for name in ("é€😀", b"\0", b"\xed\xa0\x80")})
-    example = re.search(r"```sql\n(.*?)```", (SOURCE / "lib/docs/views.md").read_text(), re.S)[1]
+    page = (SOURCE / "lib/docs/frontend/views.md").read_text()
+    example = re.search(r"```sql\n(.*?)```", page, re.S)[1]
     assert server.sql(example.replace("'show'", "'doc'"), url) == [["Oslo", "6"]]
     assert server.sql("SELECT id, pg_typeof(view) FROM shardbus.views ORDER BY raw_id", url) == [
         ["", "jsonb"], ["é€😀", "jsonb"], ["", "jsonb"]]

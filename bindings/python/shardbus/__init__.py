@@ -1,4 +1,4 @@
-"""Call and host entities of a shardbus cluster. Start with `connect` and `host`; see README.md."""
+"""Call and host entities of a shardbus cluster. Start with `connect` and `define` (README.md)."""
 
 import logging as _logging
 import sys as _sys
@@ -43,7 +43,8 @@ from .tracing import trace_context
 from .values.variants import variant
 from .version import __version__ as __version__
 from .client.watch import AsyncWatch, Watch
-from .worker.worker import Context, ReplyPort, Worker, host
+from .worker.hosting import define, host
+from .worker.worker import Context, ReplyPort, Worker
 
 if _typing.TYPE_CHECKING:  # a Map has the methods of a dict, and its field takes a dict too
     Map = dict
@@ -63,6 +64,6 @@ __all__ = [
     "ReadCacheStats", "ReplicatedKey", "SingleFlight", "copy_ids", "original_id", "variant",
     "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity", "Map",
     "DeadLetter", "Redelivery", "StopReport", "UncleanStop", "on_dead_letter", "redelivery",
-    "AsyncWatch", "Results", "Row", "Watch",
+    "AsyncWatch", "Results", "Row", "Watch", "define",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -1,4 +1,4 @@
-"""python3 -m shardbus: ask and tell from a shell, run a worker, or develop an application."""
+"""python3 -m shardbus: ask and tell from a shell, and run, describe or develop entities."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import os
 import sys
 from concurrent.futures import Future
 
-from . import checks, clock, durations, payload_json, wire
+from . import checks, clock, describing, durations, payload_json, wire
 from .client.client import Client, connect
 from .client.entity import make_call
 from .dev import options as dev_options
@@ -72,6 +72,11 @@ def arguments() -> argparse.ArgumentParser:
     # Off by default, because since 0.1.0 the last host of a type exits with 0.
     worker.add_argument("--fail-on-lost-state", action="store_true",
                         help="also exit with 6 if the stop loses in-memory states")
+    describe = commands.add_parser(
+        "describe", help="print what entity classes declare, for `shardbusctl releases check`")
+    describe.add_argument("sources", nargs="+", metavar="MODULE_OR_FILE")
+    describe.add_argument("--use", action="append", default=[], metavar="CLASS",
+                          help="the class to describe if several have the same type; repeatable")
     dev_options.add_arguments(commands.add_parser(
         "dev", help="run the entities of a file on a private broker, and reload them on change"))
     return parser
@@ -142,7 +147,10 @@ def main() -> int:
                 raise UsageError("dev starts its own broker; use `worker` with --connect")
             from .dev import server  # needs POSIX, unlike the other commands
             return server.run(options)
-        run(options)
+        if options.command == "describe":
+            print(printable_json(describing.as_json(options.sources, options.use)))
+        else:
+            run(options)
     except ShardbusError as error:
         print(f"error: {printable(error)}", file=sys.stderr)
         return 1

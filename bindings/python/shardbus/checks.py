@@ -95,11 +95,11 @@ def hosted(classes: Iterable[type]) -> dict:
         mark = getattr(cls, "__shardbus_type__", None)
         if mark is None:
             name = getattr(cls, "__name__", repr(cls))
-            raise InvalidArgument(f"{name} is not marked with @shardbus.host(...)")
+            raise InvalidArgument(f"{name} is not marked with @shardbus.define(...)")
         if mark.name in found and found[mark.name][0] is not cls:
             raise InvalidArgument(f"two classes are type {mark.name!r}: "
                                   f"{found[mark.name][0].__name__} and {cls.__name__}")
         found[mark.name] = (cls, mark)
     if not found:
-        raise InvalidArgument("no class is given; mark one with @shardbus.host(...)")
+        raise InvalidArgument("no class is given; mark one with @shardbus.define(...)")
     return found

@@ -18,6 +18,7 @@ from .error_table import InvalidArgument
 from .errors import ShardbusError
 from .stored_messages import DeadLetter, decode_letter
 from .values import hints
+from .worker import admission
 from .worker.event_loop import HandlerLoop
 from .worker.worker import Worker
 
@@ -31,6 +32,8 @@ _TIMEOUTS_PER_ADVANCE = 30
 _FLAGS = ("--testing", "--builtin-types=false", "--log-level=warn", "--lease-time=600s",
           "--ping-interval=60s")
 
+_Release = dict[str, tuple[type, Mapping[str, object]]]  # by type, a class and its arguments
+
 
 class Cluster:
     """A private broker, and a worker for `classes` in this process. Use it in `with`.
@@ -40,24 +43,19 @@ class Cluster:
     `arguments` maps a class to keyword arguments for its constructor, such as fakes.
     With `recover`, a durable entity is rebuilt from its stored bytes between any two messages.
     `timeout` is the real time for all that is due at one instant; a whole `advance` may take 30
-    times as long. `flags` are for shardbusd, and win over the kit's own.
+    times as long. `start` is the first time of the clock, with a zone; by default it is the real
+    time. `flags` are for shardbusd, and win over the kit's own.
     """
 
     def __init__(self, classes: Iterable[type], *,
                  arguments: Mapping[type, Mapping[str, object]] | None = None,
                  recover: bool = True, timeout: float | timedelta = 10.0,
-                 flags: Sequence[str] = ()) -> None:
+                 start: datetime | None = None, flags: Sequence[str] = ()) -> None:
         hosted = checks.hosted(classes).values()
-        self._classes = [cls for cls, _ in hosted]
-        self._arguments = dict(arguments or {})
-        for cls, named in self._arguments.items():
-            if cls not in self._classes:
-                raise InvalidArgument(f"arguments has {cls!r}; use one of the cluster's classes")
-            try:
-                hints.signature(cls).bind(None, **named)
-            except TypeError as error:
-                raise InvalidArgument(f"cannot call {cls.__name__}(ctx, **{named!r}): {error}; "
-                                      "name parameters that follow the context") from None
+        self._first = self._release = _with_classes({}, [cls for cls, _ in hosted], arguments or {})
+        self._start_ms = None if start is None else _unix_ms(start)
+        self._worker: Worker | None = None
+        self._loop: asyncio.AbstractEventLoop | None = None  # the test's, for `async with`
         self._timeout_ms = checks.milliseconds("timeout", timeout, days=1)
         if not self._timeout_ms:
             raise InvalidArgument(f"timeout={timeout!r}: use at least 0.001 seconds")
@@ -116,6 +114,23 @@ class Cluster:
         """
         self._node.ask("test_crash", None, self._limit)
 
+    def deploy(self, classes: Iterable[type], *,
+               arguments: Mapping[type, Mapping[str, object]] | None = None) -> None:
+        """Replaces the classes of these types, and adds new types. Stored data and the clock stay.
+
+        A class that is not in `arguments` gets those of the class that it replaces.
+        Raises ConfigMismatch if the broker refuses the release. The earlier one then keeps running.
+        """
+        release = _with_classes(self._release, classes, arguments or {})
+        old, self._worker = self._worker, self._attach(self.broker, release)
+        self._release = release
+        assert old is not None
+        old.stop(self._timeout_ms / 1000)
+
+    async def deploy_async(self, classes: Iterable[type], *,
+                           arguments: Mapping[type, Mapping[str, object]] | None = None) -> None:
+        await asyncio.to_thread(self.deploy, classes, arguments=arguments)
+
     async def advance_async(self, seconds: float | timedelta | datetime) -> None:
         if isinstance(seconds, datetime):
             seconds = await asyncio.to_thread(self._time_until, seconds)
@@ -159,32 +174,32 @@ class Cluster:
                 self._warn_of_unread()
 
     async def __aenter__(self) -> Cluster:
-        loop = HandlerLoop(asyncio.get_running_loop())
+        loop = asyncio.get_running_loop()
         starting = asyncio.ensure_future(asyncio.to_thread(self._start, loop))
         try:
             await asyncio.shield(starting)
         except BaseException:
             await asyncio.wait([starting])  # a cancellation does not stop its thread
             await self.__aexit__(None)
-            loop.close()
             raise
         return self
 
     async def __aexit__(self, failure: object, *_: object) -> None:
         await asyncio.to_thread(self.__exit__, failure)
 
-    def _start(self, loop: HandlerLoop | None) -> None:
+    def _start(self, loop: asyncio.AbstractEventLoop | None) -> None:
         if self._running is not None:
             raise RuntimeError("this Cluster is running already; enter it only once")
-        self._last_read = 0
+        self._last_read, self._loop, self._release = 0, loop, self._first
         with contextlib.ExitStack() as cleanup:
             broker = Broker(self._flags)
             cleanup.callback(broker.kill)
-            worker = Worker(broker.address, self._classes, max_pause=_DAY_SECONDS)
-            worker._serving_on = loop
-            for kind in worker._classes.values():
-                kind.state.arguments = self._arguments.get(kind.cls, {})
-            cleanup.callback(_drop, worker.start(_START_SECONDS))
+            if self._start_ms is not None:
+                with connect(broker.address, timeout=_START_SECONDS) as early:
+                    early.entity("$node", "").ask("test_start_at", {"ms": self._start_ms},
+                                                  _START_SECONDS)
+            self._worker = self._attach(broker, self._release)
+            cleanup.callback(lambda: _drop(self._worker))
             self._running = broker, connect(broker.address, timeout=_START_SECONDS)
             cleanup.callback(setattr, self, "_running", None)
             cleanup.callback(self.client.close, 1)
@@ -192,6 +207,16 @@ class Cluster:
             first = {"timeout_ms": max(self._timeout_ms, 10_000)}
             self._node.ask("test_advance", first, _START_SECONDS + self._limit / 2)
             self._cleanup = cleanup.pop_all()
+
+    def _attach(self, broker: Broker, release: _Release) -> Worker:
+        worker = Worker(broker.address, [cls for cls, _ in release.values()],
+                        max_pause=_DAY_SECONDS)
+        for name, (_, arguments) in release.items():
+            worker._classes[name].state.arguments = arguments
+        if self._loop is not None:
+            worker._serving_on = asyncio.run_coroutine_threadsafe(
+                _handler_loop(), self._loop).result(_START_SECONDS)
+        return admission.start(worker, broker.address, _START_SECONDS)
 
     def _parts(self) -> tuple[Broker, Client]:
         if self._running is None:
@@ -216,8 +241,36 @@ class Cluster:
                 "timeout_ms": self._timeout_ms}
 
 
-def _drop(worker: Worker) -> None:
+async def _handler_loop() -> HandlerLoop:
+    return HandlerLoop(asyncio.get_running_loop())
+
+
+def _with_classes(release: _Release, classes: Iterable[type],
+                  arguments: Mapping[type, Mapping[str, object]]) -> _Release:
+    added = {name: (cls, arguments.get(cls, release[name][1] if name in release else {}))
+             for name, (cls, _) in checks.hosted(classes).items()}
+    for cls in arguments.keys() - {cls for cls, _ in added.values()}:
+        raise InvalidArgument(f"arguments has {cls!r}; use one of the cluster's classes")
+    for cls, named in added.values():
+        try:
+            if named:
+                hints.signature(cls).bind(None, **named)
+        except TypeError as error:
+            raise InvalidArgument(f"cannot call {cls.__name__}(ctx, **{named!r}): {error}; "
+                                  "name parameters that follow the context") from None
+    return release | added
+
+
+def _unix_ms(start: datetime) -> int:
+    epoch = clock.from_unix_ms(0)
+    if not isinstance(start, datetime) or start.utcoffset() is None or start <= epoch:
+        raise InvalidArgument(f"start={start!r}: use a datetime with a zone, after {epoch}")
+    return (start - epoch) // timedelta(milliseconds=1)
+
+
+def _drop(worker: Worker | None) -> None:
     """A graceful stop would wait for stuck handlers, and report every state as lost."""
+    assert worker is not None
     worker.link.abort()
     worker.link.wait_over(_START_SECONDS)
     worker.stop(0)

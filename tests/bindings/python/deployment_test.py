@@ -67,6 +67,7 @@ def test_a_worker_declares_its_process_and_its_code():
                                "slots": [1, 4], "pools": {"probe": {"": 1, "$save": 0}},
                                "package": shardbus.__version__, "addresses": 1,
                                "max_pause_ms": 60_000}
+    assert isinstance(said["behaviours"]["probe"].pop("description"), bytes)
     assert said["behaviours"]["probe"] == {
         "persistence": 1, "version": 3, "handlers": ["get", "lost", "make", "pay"],
         "redelivery": [["", 5, 100, 60_000], ["pay", 9, 1000, 2000]], "on_dead_letter": "lost"}

@@ -157,6 +157,20 @@ def test_state_survives_reloads_mistakes_and_a_kill(start, app):
     assert dev.end(signal.SIGINT) == 0
 
 
+def test_a_refused_reload_or_start_names_the_field(start, app):
+    defined = APP.replace('host("counter", shards=4, persistence="state")', 'define("counter")')
+    save(app, defined)
+    dev = start(app)
+    assert dev.try_suggestion() == 1
+    save(app, defined.replace("total", "amount_left"))
+    dev.expect("could not load the stored data.*`total`.*version to 2.*\n.*keeps serving")
+    assert dev.ask("counter", "add", 5) == 5 and "Restarting" not in dev.log.read_text()
+    assert dev.end(signal.SIGINT) == 0
+    dev = start(app)
+    assert dev.process.wait(PATIENCE) == 1
+    dev.expect("could not load the stored data.*`total`")
+
+
 def test_the_ticket_shop_runs_with_its_page(start):
     shop = SOURCE / "examples/tickets"
     dev = start(shop / "worker.py", "--static", shop / "web", "--data", "data")

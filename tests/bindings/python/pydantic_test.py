@@ -1,7 +1,9 @@
 """Pydantic models as states, events, payloads and replies."""
 
+import asyncio
 import enum
 import sys
+import uuid
 from datetime import datetime, timezone
 from decimal import Decimal
 from typing import Annotated, Literal, Union
@@ -9,9 +11,22 @@ from typing import Annotated, Literal, Union
 import pypi
 import pytest
 import shardbus
+from described import STRICT, described
 from message_values_test import taking
 from msgpack import packb
-from stored_entity import Refused, assigning, emitted, loaded, moved, recovered, replayed, saved
+from shardbus.client import defined_types
+from shardbus.testing import Cluster
+from stored_entity import (
+    Refused,
+    assigning,
+    declaring,
+    emitted,
+    loaded,
+    moved,
+    recovered,
+    replayed,
+    saved,
+)
 
 sys.path.insert(0, pypi.install("pydantic==2.14.4"))
 import pydantic  # noqa: E402
@@ -85,3 +100,105 @@ def test_a_model_validates_its_messages():
         assert ask({"lastFour": "4242"})["last_four"] == "4242"
         with pytest.raises(shardbus.DecodeFailed, match="at least 4"):
             ask({"lastFour": "42"})
+
+
+class Address(BaseModel):
+    city: str = ""
+    street: str = ""
+
+
+class Patch(BaseModel):
+    name: Union[str, None] = None
+    email: Union[str, None] = None
+    tags: list[str] = Field(default_factory=list)
+    address: Address = Address()
+
+
+def profile(decorator, name, seen):
+    @decorator(name, shards=1, persistence="state")
+    class Profile:
+        state: Address
+
+        def __init__(self, ctx):
+            self.ctx = ctx
+
+        def update(self, patch: Patch):
+            seen.append(patch.model_dump(exclude_unset=True))
+
+        def forward(self, patch: Patch):
+            self.ctx.entity(name, "other").tell("update", patch)
+
+    return Profile
+
+
+def test_an_unset_field_arrives_unset_at_a_defined_type_only():
+    seen, sent = [], {"email": None, "address": {"city": "Oslo"}}
+    defined, old = profile(shardbus.define, "profile", seen), profile(shardbus.host, "old", seen)
+    with Cluster([defined, old]) as cluster:
+        cluster.entity(defined, "a").call.update(Patch(**sent))
+        entity = cluster.entity("profile", "a")
+        for send in (entity.ask, entity.tell, entity.enqueue):
+            send("update", Patch(**sent))
+        entity.ask_future("forward", Patch(**sent)).result()
+        asyncio.run(entity.ask_async("update", Patch(**sent)))
+        cluster.settle()
+        assert seen == [sent] * 6
+        cluster.entity(old, "a").call.update(Patch(**sent))
+        assert seen[-1] == Patch(**sent).model_dump()
+
+
+def test_an_unset_field_arrives_unset_from_a_caller_without_the_class():
+    seen, sent = [], {"email": None, "address": {"city": "Oslo"}}
+
+    @shardbus.define("many", shards=1)
+    class Many:
+        state: Address
+
+        def update(self, patches: list[Patch]):
+            seen.extend(patch.model_dump(exclude_unset=True) for patch in patches)
+
+    with Cluster([profile(shardbus.define, "profile", seen), Many]) as cluster:
+        del defined_types.CLASSES["profile"], defined_types.CLASSES["many"]
+        entity = cluster.entity("profile", "a")
+        for send in (entity.ask, entity.tell, entity.enqueue):
+            send("update", Patch(**sent))
+        entity.enqueue("update", Patch(**sent), operation="once")
+        entity.ask("forward", Patch(**sent))
+        asyncio.run(entity.ask_async("update", Patch(**sent)))
+        cluster.settle()
+        assert seen == [sent] * 6
+        many = [sent] * 500 + [{"name": "Ann"}, Patch().model_dump()] + [sent] * 500
+        cluster.entity("many", "a").ask("update", [Patch(**one) for one in many])
+        assert seen[6:] == many
+
+
+def test_an_unset_field_is_sent_if_the_receiver_could_not_make_its_value():
+    class Request(BaseModel):
+        key: uuid.UUID = Field(default_factory=uuid.uuid4)
+        patch: Patch = Patch()
+        channels: list[str] = Field(default_factory=lambda: ["email"])
+        by: Annotated[Union[Card, Cash], Field(discriminator="kind")]
+
+    @shardbus.define("echo", shards=1, persistence="none")
+    class Echo:
+        def echo(self, request: Request) -> Request:
+            return request
+
+    request = Request(by=Card(lastFour="4242"))
+    request.patch.tags.append("changed in place")
+    request.channels.clear()
+    with Cluster([Echo]) as cluster:
+        assert cluster.entity(Echo, "a").call.echo(request).model_dump() == request.model_dump()
+
+
+def test_a_model_is_described_as_it_is_stored_and_as_it_is_sent():
+    class Taker:
+        def take(self, card: Card, cash: Cash): ...
+
+    assert described(declaring(list[Card]), **STRICT)["state"][1] == ["record", "Card", [
+        ["kind", ["enum", "card"], True, "card"], ["last_four", "str", False],
+        ["at", "time", True]]]
+    card, cash = described(Taker, validate=True)["methods"]["take"]["parameters"][2]
+    assert card[1][2] == [["kind", ["enum", "card"], True], ["last_four", "str", True],
+                          ["at", "time", True], ["lastFour", "str", True]]
+    assert cash == ["cash", "any", False]

@@ -6,6 +6,7 @@ import pytest
 import shardbus
 from daemons import SOURCE
 from fake_broker import FakeBroker
+from shardbus.testing import Cluster
 
 BLOCKS = re.findall(r"```python\n(.*?)```", (SOURCE / "bindings/python/README.md").read_text(),
                     re.S)
@@ -35,24 +36,25 @@ def test_many_tells():
 def test_host():
     names = {}
     exec(BLOCKS[2], names)
-    with FakeBroker() as broker, shardbus.Worker(broker.address, [names["Cart"]]):
-        with shardbus.connect(broker.address) as bus:
-            assert bus.entity("cart", "c").ask("add", {"name": "tea"}) == 1
+    with Cluster([names["Cart"]]) as cluster:
+        assert cluster.entity("cart", "c").ask("add", {"name": "tea"}) == 1
 
 
 def test_rejections():
     names = {"shardbus": shardbus}
-    page = (SOURCE / "lib/docs/calls.md").read_text()
+    page = (SOURCE / "lib/docs/entities/calls.md").read_text()
     exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
-    show = names["Show"](None)
-    show.buy("A1")
-    with pytest.raises(shardbus.Rejected, match="seat_taken"):
-        show.buy("A1")
+    with Cluster([names["Show"]]) as cluster:
+        show = cluster.entity("show", "rock")
+        show.ask("buy", "A1")
+        with pytest.raises(shardbus.Rejected, match="seat_taken"):
+            show.ask("buy", "A1")
 
 
 def test_dataclasses():
     names = {"__name__": __name__}
     exec(BLOCKS[2] + BLOCKS[3], names)
     classes, line = [names["Cart"], names["Checkout"]], names["Line"]
-    with FakeBroker() as broker, shardbus.Worker(broker.address, classes) as worker:
-        assert worker.entity("checkout", "c").ask("buy", line("a"), reply_type=line) == line("a", 1)
+    with Cluster(classes) as cluster:
+        bought = cluster.entity("checkout", "c").ask("buy", line("a"), reply_type=line)
+    assert bought == line("a", 1)

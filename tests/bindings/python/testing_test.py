@@ -331,7 +331,8 @@ def test_a_testing_node_stays_apart(flag, text, tmp_path):
 
 
 def test_the_python_of_the_guide_passes(tmp_path):
-    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "lib/docs/testing.md").read_text(), re.S)
+    page = (ROOT / "lib/docs/entities/testing.md").read_text()
+    blocks = re.findall(r"```python\n(.*?)```", page, re.S)
     (tmp_path / "guide_test.py").write_text("\n".join(blocks))
     package = ROOT / "bindings/python"
     plugin = re.search(r'pytest11]\n.* = "(.*)"', (package / "pyproject.toml").read_text())[1]
@@ -342,10 +343,10 @@ def test_the_python_of_the_guide_passes(tmp_path):
 
 
 @pytest.mark.parametrize(("language", "source"), [
-    ("cpp", "integration/api/test_cluster_test.cpp"), ("go", "conformance/go/controls.go"),
+    ("cpp", "../examples/tutorial/cpp.md"), ("go", "conformance/go/controls.go"),
     ("ts", "conformance/typescript/testing.test.ts"), ("java", "conformance/java/Runner.java")])
 def test_the_other_snippets_of_the_guide_are_part_of_tests(language, source):
-    guide = (ROOT / "lib/docs/testing.md").read_text()
+    guide = (ROOT / "lib/docs/entities/testing.md").read_text()
     (block,) = re.findall(rf"```{language}\n(.*?)```", guide, re.S)
     assert " ".join(block.split()) in " ".join((ROOT / "tests" / source).read_text().split())
 

@@ -14,7 +14,7 @@ class Line:
     price: Decimal
 
 
-@shardbus.host("till")
+@shardbus.define("till", persistence="none")
 class Till:
     def __init__(self, ctx: shardbus.Context) -> None:
         self.ctx = ctx

@@ -9,7 +9,7 @@ from pypi import CACHE
 
 TESTS = ("binding", "durable_values", "exact_state", "message_values", "released_data",
          "values_property", "execution", "loop_driver", "scripted_calls", "typed_calls", "map",
-         "owned_turns", "recovered_equals_live")
+         "owned_turns", "recovered_equals_live", "descriptions", "shapes_property")
 
 
 def interpreter(version):

@@ -167,7 +167,7 @@ class Caller:
                     return
                 if error is not None:
                     raise error
-                result.set_result(_decode_reply(payload, reply_type))
+                result.set_result(_decode_reply(payload, reply_type, address[0]))
             except ShardbusError as failure:
                 failure._from_call = True
                 result.set_exception(failure)

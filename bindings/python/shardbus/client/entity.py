@@ -20,6 +20,7 @@ from ..session.link import Link
 from ..session.send_queue import WaitingTell
 from ..tracing import OPENTELEMETRY, current_traces, outgoing_headers
 from ..values import convert, packing
+from .defined_types import CLASSES, Wrapped, pack_message
 from .id_slots import discard_slots, is_slot_id
 from .retry import RetryPolicy
 from .typed_calls import Calls, reply_reader, type_name_of
@@ -36,9 +37,11 @@ Hosted = TypeVar("Hosted")
 _Typed = TypeVar("_Typed", bound="_HasClass[Any]")
 
 
-def _decode_reply(payload: bytes, reply_type: Any) -> Any:
+def _decode_reply(payload: bytes, reply_type: Any, type_name: str) -> Any:
     value = packing.unpack(payload)
-    return value if reply_type is None else convert.reply_converter(reply_type)(value, "reply")
+    if reply_type is None:
+        return value
+    return convert.reply_converter(reply_type, type_name in CLASSES)(value, "reply")
 
 
 class _AwaitedAsk(AskHandle):
@@ -64,7 +67,7 @@ class _AwaitedAsk(AskHandle):
 
 
 def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
-              operation: EntityId | None, pack: Callable[[Any], bytes] = packing.pack,
+              operation: EntityId | None, pack: Callable[[Any], bytes] | None = None,
               deadline: float | None = None, done: Done | None = None,
               handle: AskHandle | None = None) -> Call:
     headers = None
@@ -77,7 +80,9 @@ def make_call(type_name: str, entity_id: bytes, method: str, value: Any,
             # It comes from an earlier call, which the slot's next use would let the store forget.
             discard_slots()
             headers["$repeat"] = True
-    payload = pack(value)
+    payload, unset = (pack(value), None) if pack else pack_message(type_name, method, value)
+    if unset is not None:
+        headers = {**(headers or {}), "$unset": unset}
     if len(payload) > wire.PAYLOAD_BYTES:
         raise TooLarge(f"payload of {len(payload)} bytes, limit {wire.PAYLOAD_BYTES}")
     if not (type(method) is str and method.isascii() and len(method) <= wire.METHOD_BYTES):
@@ -147,7 +152,7 @@ class Entity:
             link.invited, ask = inbox, _AwaitedAsk(inbox, link)
             timeout = checks.seconds(timeout)
             deadline = None if timeout is None else clock.now() + timeout
-            call = make_call(self.type, self.id, method, payload, operation, packing.pack, deadline,
+            call = make_call(self.type, self.id, method, payload, operation, None, deadline,
                              ask.done, ask)
             plain = (retry is None and operation is None and caller._retry is None
                      and SCOPE.get() is None and not caller._ask_limits)
@@ -168,7 +173,9 @@ class Entity:
             reply = await ask.outcome
             if type(reply) is not bytes:
                 raise reply
-            return packing.unpack(reply) if reply_type is None else _decode_reply(reply, reply_type)
+            if reply_type is None:
+                return packing.unpack(reply)
+            return _decode_reply(reply, reply_type, self.type)
         except asyncio.CancelledError:
             link.queue.cancel(ask)
             raise
@@ -193,7 +200,7 @@ class Entity:
         The message is then handled once, in its sender's order, or becomes a dead letter.
         Raises MailboxFull if the entity's stored queue is full.
         """
-        queue, message = self._as_stored(payload)
+        queue, message = self._as_stored(method, payload)
         queue.ask(method, message, timeout, operation, retry=retry)
 
     async def enqueue_async(self, method: str, payload: Any = None,
@@ -201,19 +208,22 @@ class Entity:
                             operation: EntityId | None = None, *,
                             retry: RetryPolicy | None = None) -> None:
         """The awaitable form of `enqueue`. Messages leave in the order in which tasks start."""
-        queue, message = self._as_stored(payload)
+        queue, message = self._as_stored(method, payload)
         await queue.ask_async(method, message, timeout, operation, retry=retry)
 
     def enqueue_future(self, method: str, payload: Any = None,
                        timeout: float | None = DEFAULT_TIMEOUT, operation: EntityId | None = None,
                        *, retry: RetryPolicy | None = None) -> Future[None]:
         """Like `enqueue`, but returns a Future at once. Messages leave in the order of calls."""
-        queue, message = self._as_stored(payload)
+        queue, message = self._as_stored(method, payload)
         return queue.ask_future(method, message, timeout, operation, retry=retry)
 
     @outcome_of_call
-    def _as_stored(self, payload: Any) -> tuple[Entity, list[object]]:
-        return Entity(self._caller, wire.ENQUEUE_TYPE, self.id), [self.type, packing.pack(payload)]
+    def _as_stored(self, method: str, payload: Any) -> tuple[Entity, object]:
+        packed, unset = pack_message(self.type, method, payload)
+        message = [self.type, packed]
+        return (Entity(self._caller, wire.ENQUEUE_TYPE, self.id),
+                message if unset is None else Wrapped(message, unset))
 
     def watch(self, method: str, payload: Any = None, *, reply_type: Any = None) -> Watch:
         """Yields the result of a read-only method, now and whenever it changes.
@@ -228,7 +238,7 @@ class Entity:
         if reply_type is not None:
             convert.reply_converter(reply_type)  # an unusable type fails here
         return (self._caller, make_call(self.type, self.id, method, payload, None),
-                functools.partial(_decode_reply, reply_type=reply_type))
+                functools.partial(_decode_reply, reply_type=reply_type, type_name=self.type))
 
     def tell(self, method: str, payload: Any = None,
              operation: EntityId | None = None) -> None:

@@ -13,6 +13,7 @@ from ..errors import outcome_of_call
 from ..values import convert
 from .admin import Admin, BlockingAdmin, run_blocking
 from .control import MAX_PAGE
+from .defined_types import CLASSES
 from .typed_calls import type_name_of
 
 if TYPE_CHECKING:
@@ -75,13 +76,14 @@ class Results(Generic[_Item]):
 
 def query(caller: Caller, kind: str | type, where: Where, order_by: str | None, descending: bool,
           limit: int | None, view_type: Any, timeout: float | None) -> Results[Row]:
-    converter = None if view_type is None else convert.reply_converter(view_type)
+    name = _type_name(kind)
+    converter = None if view_type is None else convert.view_converter(view_type, name in CLASSES)
 
     def read(row: list[Any]) -> Row:
         with outcome_of_call:
             return Row(_id(row[0]), row[1] if converter is None else converter(row[1], "view"))
 
-    request = {"type": _type_name(kind), "where": _conditions(where), "order_by": order_by,
+    request = {"type": name, "where": _conditions(where), "order_by": order_by,
                "descending": checks.flag("descending", descending)}
     return Results(caller, "query", request, "rows", read, limit, timeout)
 

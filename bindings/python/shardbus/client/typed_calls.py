@@ -12,7 +12,6 @@ from ..error_table import InvalidArgument
 from ..errors import outcome_of_call
 from ..marks import marks_in
 from ..values import convert, hints
-from ..values.readers import Rules
 
 _Hosted = TypeVar("_Hosted")
 _Awaits = TypeVar("_Awaits", bound=bool)  # for the mypy plugin
@@ -22,15 +21,15 @@ _NEVER_A_MAP = (int, float, str, bytes, list, tuple)
 def type_name_of(cls: type) -> str:
     mark = getattr(cls, "__shardbus_type__", None)
     if mark is None:
-        raise InvalidArgument(f"{cls.__name__} is not marked with @shardbus.host(...); mark it, or "
-                              "pass the name of the type")
+        raise InvalidArgument(f"{cls.__name__} is not marked with @shardbus.define(...); mark it, "
+                              "or pass the name of the type")
     return str(mark.name)
 
 
 class _Method:
     """Writes the payload from which a worker rebuilds the same arguments."""
 
-    def __init__(self, cls: type, name: str) -> None:
+    def __init__(self, cls: Any, name: str) -> None:
         function, marks = getattr(cls, name, None), marks_in(cls).get(name)
         if name in ("save", "load") or not callable(function) or (marks and marks.hook):
             raise AttributeError(f"{cls.__name__} has no handler {name!r}; name a public method")
@@ -45,7 +44,8 @@ class _Method:
             if one.kind is Parameter.POSITIONAL_OR_KEYWORD and not _is_port(one.annotation, names)]
         self._has_nameless = any(one.kind is Parameter.POSITIONAL_ONLY
                                  for one in list(signature.parameters.values())[has_self:])
-        self._convert = convert.converter(signature.return_annotation, names, Rules())
+        self._convert = convert.output_converter(signature.return_annotation, names,
+                                                 cls.__shardbus_type__.defined)
 
     def payload(self, arguments: tuple[Any, ...], named: dict[str, Any]) -> Any:
         positions = [] if self._has_nameless else self._positions
@@ -59,8 +59,6 @@ class _Method:
         return payload or None
 
     def reply(self, value: Any) -> Any:
-        if self._convert is None:
-            return value
         with outcome_of_call:
             return self._convert(value, "reply")
 

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from ..error_table import ConfigMismatch
 from ..errors import ShardbusError
-from ..worker import audit, declaration, durable_turn
+from ..worker import admission, audit, declaration, durable_turn
 from ..worker.worker import Worker
 from . import example, loading, sources, views
 
@@ -43,11 +43,12 @@ class Host:
     def load(self, file: Path, preferred: list[str]) -> str:
         sys.argv = [str(file)]
         loading.follow_imports(lambda path: self._send("file", (path, sources.stamp(path))))
-        self._classes = classes = loading.entity_classes(loading.import_file(file), preferred)
+        self._classes = classes = loading.entity_classes([loading.import_file(file)], preferred)
         return ", ".join(sorted(cls.__shardbus_type__.name for cls in classes))
 
     def attach(self, address: str) -> None:
-        self._worker = Worker(address, self._classes, max_pause=_DEBUGGER_PAUSE_SECONDS).start(30)
+        self._worker = Worker(address, self._classes, max_pause=_DEBUGGER_PAUSE_SECONDS)
+        admission.start(self._worker, address, 30)
 
     def detach(self) -> None:
         if self._worker:
@@ -68,7 +69,9 @@ class Host:
             try:
                 self._send("done", getattr(self, command)(*arguments))
             except (Exception, SystemExit) as error:
-                refused = command == "attach" and isinstance(error, ConfigMismatch)
+                # A new broker would read the same releases from the store, and refuse it again.
+                refused = (command == "attach" and isinstance(error, ConfigMismatch)
+                           and not isinstance(error, admission.ReleaseRefused))
                 self._send("refused" if refused else "failed", _describe(error))
 
     def _send(self, kind: str, content: object) -> None:

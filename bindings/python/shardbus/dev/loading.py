@@ -74,15 +74,18 @@ def _marked(module: ModuleType) -> list[Any]:
             if issubclass(type(value), type) and hasattr(value, "__shardbus_type__")]
 
 
-def entity_classes(module: ModuleType, preferred: Sequence[str]) -> list[Any]:
-    """Returns one class for each type of the module and of the local modules that it imports."""
-    found = sorted(_marked(module), key=lambda cls: cls.__module__ != module.__name__)
+def entity_classes(modules: Sequence[ModuleType], preferred: Sequence[str]) -> list[Any]:
+    """Returns one class for each type of the modules and of the local modules that they import."""
+    named = [module.__name__ for module in modules]
+    found = sorted((cls for module in modules for cls in _marked(module)),
+                   key=lambda cls: cls.__module__ not in named)
     for other in list(sys.modules.values()):
         if type(other) is ModuleType and is_local(vars(other).get("__file__") or "<built in>"):
             found += _marked(other)
     if not found:
-        raise InvalidArgument(f"{module.__file__} has no entities; mark a class with "
-                              '@shardbus.host("TYPE")')
+        first_file = getattr(modules[0], "__file__", None) or named[0]
+        raise InvalidArgument(f"{first_file} has no entities; mark a class with "
+                              '@shardbus.define("TYPE")')
     names = {cls.__name__ for cls in found}
     if unknown := set(preferred) - names:
         raise InvalidArgument(f"--use {min(unknown)} names no entity class; choose from "

@@ -63,7 +63,8 @@ class CachedEntity:
                                         retry=retry)
         with outcome_of_call:
             read = self._begin(method, payload, timeout, reply_type, retry)
-            return _decode_reply(read if isinstance(read, bytes) else read.wait(), reply_type)
+            reply = read if isinstance(read, bytes) else read.wait()
+            return _decode_reply(reply, reply_type, self.type)
 
     async def ask_async(self, method: str, payload: Any = None,
                         timeout: float | None = DEFAULT_TIMEOUT,
@@ -77,7 +78,7 @@ class CachedEntity:
         with outcome_of_call:
             read = self._begin(method, payload, timeout, reply_type, retry)
             reply = read if isinstance(read, bytes) else await read.wait_async()
-            return _decode_reply(reply, reply_type)
+            return _decode_reply(reply, reply_type, self.type)
 
     def tell(self, method: str, payload: Any = None, operation: str | bytes | None = None) -> None:
         with self._sending(method):

@@ -1,5 +1,6 @@
-"""The value model of lib/docs/values.md.
+"""The value model of lib/docs/entities/values.md.
 
 Each module imports only from those before it, and from the error table: hints, scalars, records,
-variants, packing, readers, convert, compare, dict_style, trial, codec, states, events.
+variants, packing, readers, convert, compare, dict_style, trial, codec, states, events,
+constants, shapes.
 """

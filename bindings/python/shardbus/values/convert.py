@@ -57,9 +57,35 @@ def converter(hint: Any, names: hints.Names, rules: Rules,
     return None if read is unchanged else convert
 
 
+def output_converter(hint: Any, names: hints.Names, may_grow: bool,
+                     text_keys: bool = False) -> Converter:
+    """For a reply or view. If it `may_grow`, the fields of a later release are dropped."""
+    exact = converter(hint, names, Rules(text_keys=text_keys))
+    if exact is None or not may_grow:
+        return exact or (lambda value, path: value)
+    tolerant = converter(hint, names, Rules(skips_unknown=True, text_keys=text_keys)) or exact
+
+    def convert(value: Any, path: str) -> Any:
+        try:  # first, because the keys may be all that tells the members of a union apart
+            return exact(value, path)
+        except DecodeFailed:
+            return tolerant(value, path)
+
+    return convert
+
+
 @lru_cache(maxsize=256)
-def reply_converter(hint: Any) -> Converter:
-    return converter(hint, {}, Rules()) or (lambda value, path: value)
+def reply_converter(hint: Any, may_grow: bool = False) -> Converter:
+    return output_converter(hint, {}, may_grow)
+
+
+def _is_integer(hint: Any) -> bool:
+    return isinstance(hint, type) and issubclass(hint, int) and hint is not bool
+
+
+@lru_cache(maxsize=256)
+def view_converter(hint: Any, may_grow: bool) -> Converter:
+    return output_converter(hint, {}, may_grow, text_keys=True)
 
 
 def _or_none(read: Reader, value: Any) -> Any:
@@ -124,19 +150,15 @@ class _Builder(typing.NamedTuple):
         if not (hints.is_typed_dict(cls) or issubclass(cls, tuple) and hasattr(cls, "_fields")):
             return unchanged
         inner = self._replace(names=hints.names_of(cls, self.names))
-        declared = {name: hint for base in reversed(cls.__mro__)
-                    for name, hint in hints.own_annotations(base).items()}
+        declared = hints.fields_of(cls)
         parts = {name: inner.reader(declared.get(name))
                  for name in getattr(cls, "_fields", declared)}
         is_plain = all(part is unchanged for part in parts.values())
         if issubclass(cls, tuple):
             return unchanged if is_plain and not self.rebuilds_all else partial(
                 readers.fixed_tuple, rules, cls, list(parts.values()))
-        # `__required_keys__` does not see into string annotations.
-        required = {key for key in cls.__required_keys__
-                    if "NotRequired[" not in str(declared[key])}
         return unchanged if is_plain and not rules.checked else partial(
-            readers.typed_dict, rules, cls, required, parts)
+            readers.typed_dict, rules, cls, hints.required_keys(cls), parts)
 
     def _union(self, hint: Any) -> Reader:
         plain, parts = [], []
@@ -168,6 +190,8 @@ class _Builder(typing.NamedTuple):
     def _container(self, cls: Any, members: tuple[Any, ...], default_factory: Any) -> Reader:
         make: Any = hints.MAPS.get(cls) or hints.COLLECTIONS[cls]
         parts = [self.reader(member) for member in members]
+        if self.rules.text_keys and cls in hints.MAPS and members and _is_integer(members[0]):
+            parts[0] = partial(readers.integer_key, parts[0])
         needed = self.rules.checked or (self.rebuilds_all and make not in (list, dict))
         if not needed and all(part is unchanged for part in parts):
             return unchanged

@@ -72,6 +72,18 @@ def is_typed_dict(hint: Any) -> bool:
     return hasattr(class_of(hint), "__required_keys__")
 
 
+def fields_of(cls: type) -> dict[str, Any]:
+    """Returns the annotations of a TypedDict or NamedTuple."""
+    return {name: hint for base in reversed(cls.__mro__)
+            for name, hint in own_annotations(base).items()}
+
+
+def required_keys(cls: Any) -> set[str]:
+    """`__required_keys__` of a TypedDict does not see into string annotations."""
+    declared = fields_of(cls)
+    return {key for key in cls.__required_keys__ if "NotRequired[" not in str(declared[key])}
+
+
 def is_map(hint: Any) -> bool:
     return class_of(hint) in MAPS or is_typed_dict(hint)
 

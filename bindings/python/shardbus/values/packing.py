@@ -96,13 +96,18 @@ class Writer:
         unions = {name: classes for name in record.fields
                   if (classes := self.named_in(*record.annotation(name, self._scope)))}
 
+        values = self._values_of(record)
+
         def form(value: object) -> Any:
-            fields = record.values(value)
-            for name, classes in unions.items():
-                fields[name] = variants.with_names(fields[name], classes)
+            fields = values(value)
+            for name in unions.keys() & fields.keys():
+                fields[name] = variants.with_names(fields[name], unions[name])
             return {CLASS_KEY: record.name, **fields} if record.always_named else fields
 
-        return form if unions or record.always_named else record.values
+        return form if unions or record.always_named else values
+
+    def _values_of(self, record: Record) -> Form:
+        return record.values
 
     def _set(self, items: Any) -> list[Any]:
         if set(map(type, items)) in ({str}, {int}):  # code points sort as their UTF-8 does
@@ -113,6 +118,11 @@ class Writer:
         if isinstance(item, (int, float)) and not isinstance(item, bool) and item == item:
             return 0, item
         return (1, item.encode()) if isinstance(item, str) else (2, self.pack(item))
+
+
+class _PartialWriter(Writer):
+    def _values_of(self, record: Record) -> Form:
+        return record.given_values
 
 
 class NewKind(Exception):
@@ -132,9 +142,13 @@ class _UnsortedWriter(OldKindsWriter):
 
 
 UNNAMED = Writer(lambda union: False, {})
-_NAMED = Writer(lambda union: True, {})
+NAMED = Writer(lambda union: True, {})
+PARTIAL = _PartialWriter(lambda union: True, {})
 _COMPATIBLE = OldKindsWriter(variants.is_ambiguous, {})
 _AS_0_2 = _UnsortedWriter(lambda union: False, {})
+
+
+pack_old_kinds = _COMPATIBLE.pack  # raises NewKind
 
 
 def pack(value: object) -> bytes:
@@ -147,7 +161,7 @@ def pack(value: object) -> bytes:
         return _COMPATIBLE.pack(value)
     except NewKind:
         pass
-    return _NAMED.pack(value)
+    return NAMED.pack(value)
 
 
 def pack_as_0_2(value: object) -> bytes | None:

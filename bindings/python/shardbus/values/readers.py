@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import logging
+import re
 import reprlib
 from collections.abc import Callable, Collection, Iterable
 from decimal import Decimal
@@ -23,6 +24,8 @@ class Rules(NamedTuple):
     stored: bool = False  # nothing may be rounded or guessed
     checked: bool = False  # plain values must fit their annotations too
     new_handler: bool = False  # for a parameter in a class that 0.2.0 could not run
+    skips_unknown: bool = False  # a record drops the fields that it does not declare
+    text_keys: bool = False  # integer keys were stored as JSON, and so are text
 
     def mismatch(self, value: Any, wanted: str) -> Mismatch:
         link = ", but the class declares" if self.stored else "; send"
@@ -138,6 +141,11 @@ def fixed_tuple(rules: Rules, cls: Any, reads: list[Reader], value: Any) -> Any:
     return tuple(items) if cls is tuple else _construct(cls, *items)
 
 
+def integer_key(read: Reader, key: Any) -> Any:
+    is_integer = isinstance(key, str) and re.fullmatch("0|-?[1-9][0-9]{0,19}", key)
+    return read(int(key) if is_integer else key)
+
+
 def mapping(rules: Rules, make: Reader, keys: Reader, items: Reader, value: Any) -> Any:
     if not isinstance(value, dict):
         if type(value) is Omitted:
@@ -196,6 +204,8 @@ class RecordReader:
             value = dict(value)
             if (name := value.pop(CLASS_KEY, record.name)) != record.name:
                 raise rules.mismatch(name, repr(record.name)).within(f".{CLASS_KEY}")
+            if rules.skips_unknown and not record.validates:
+                value = {key: item for key, item in value.items() if key in record.fields}
             if record.validates and not rules.stored:
                 value = {record.aliases.get(key, key): item for key, item in value.items()}
             else:

@@ -7,6 +7,7 @@ import dataclasses
 import functools
 import sys
 import types
+import typing
 from typing import Any
 
 from . import hints
@@ -36,6 +37,10 @@ class Record(abc.ABC):
     def values(self, value: Any) -> dict[str, Any]:
         return {name: getattr(value, name) for name in self.fields}
 
+    def given_values(self, value: Any) -> dict[str, Any]:
+        """Leaves out the fields that were never set, if the class tells them from the others."""
+        return self.values(value)
+
     def hidden(self, value: Any) -> dict[str, Any]:
         """Returns the attributes that are not written, other than caches."""
         attributes = getattr(value, "__dict__", {})
@@ -47,6 +52,10 @@ class Record(abc.ABC):
     @abc.abstractmethod
     def annotation(self, name: str, outer: hints.Names) -> tuple[Any, hints.Names]:
         """Returns the type of a field, and the names that its parts may refer to."""
+
+    @abc.abstractmethod
+    def keeps_default(self, name: str) -> bool:
+        """False if the class's own code may give a field another value than its default."""
 
     @abc.abstractmethod
     def build(self, fields: dict[str, Any], stored: bool) -> Any: ...
@@ -66,6 +75,11 @@ class _Dataclass(Record):
                      if vars(base).get("__dataclass_fields__", {}).get(name) is field)
         names = hints.names_of(owner, outer)
         return hints.resolve(field.type, names), names
+
+    def keeps_default(self, name: str) -> bool:
+        code = getattr(self.cls.__init__, "__code__", None)
+        generated = getattr(code, "co_filename", "") == "<string>"
+        return generated and not (name in self._later and hasattr(self.cls, "__post_init__"))
 
     def build(self, fields: dict[str, Any], stored: bool) -> Any:
         if not self._later:
@@ -94,12 +108,31 @@ class _Model(Record):
     def values(self, value: Any) -> dict[str, Any]:
         return {**(value.__pydantic_extra__ or {}), **super().values(value)}
 
+    def given_values(self, value: Any) -> dict[str, Any]:
+        given = value.model_fields_set
+        return {name: item for name, item in self.values(value).items()
+                if name in given or name not in self.fields or not self._is_implied(name, item)}
+
+    def _is_implied(self, name: str, item: Any) -> bool:
+        """False for a value that was drawn or changed in place, and for the tag of a union."""
+        field = self.fields[name]
+        if field.default_factory is None:
+            is_tag = (typing.get_origin(field.annotation) is typing.Literal
+                      and len(typing.get_args(field.annotation)) == 1)
+            return not is_tag and type(item) is type(field.default) and bool(item == field.default)
+        if field.default_factory is type(item) and (record := record_of(item.__class__)):
+            return not record.given_values(item)
+        return field.default_factory in (list, tuple, dict, set, frozenset) and not item
+
     def hidden(self, value: Any) -> dict[str, Any]:
         return {**super().hidden(value), **(value.__pydantic_private__ or {})}
 
     def annotation(self, name: str, outer: hints.Names) -> tuple[Any, hints.Names]:
         names = hints.names_of(self.cls, outer)
         return hints.resolve(self.cls.model_fields[name].annotation, names), names
+
+    def keeps_default(self, name: str) -> bool:
+        return not self.cls.model_config.get("use_enum_values")  # only then do validators run
 
     def build(self, fields: dict[str, Any], stored: bool) -> Any:
         # A validator that ran again could change a stored value, as by hashing it twice.

@@ -1,5 +1,6 @@
 """Hosts entities: turns, their handlers, and durable state."""
 
-from .worker import Context, ReplyPort, Worker, host
+from .hosting import define, host
+from .worker import Context, ReplyPort, Worker
 
-__all__ = ["Context", "ReplyPort", "Worker", "host"]
+__all__ = ["Context", "ReplyPort", "Worker", "define", "host"]

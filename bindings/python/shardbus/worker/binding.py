@@ -16,7 +16,7 @@ from .. import behaviour, checks, wire
 from ..error_table import DecodeFailed, InvalidArgument
 from ..marks import Marks, marks_in, takes_reason
 from ..stored_messages import decode_letter
-from ..values import convert, hints
+from ..values import convert, hints, packing
 from ..values.dict_style import expects_dict
 from ..values.events import EventCodec
 from ..values.readers import Rules
@@ -64,22 +64,30 @@ class Binding:
         if isinstance(inner, functools.partial):
             inner = inspect.unwrap(inner.func)
         self.code = getattr(inner, "__code__", None)
-        self._signature = inspect.Signature()
+        self.signature = inspect.Signature()
         with contextlib.suppress(ValueError):  # some built-in functions have none
-            self._signature = hints.signature(method)
+            self.signature = hints.signature(method)
         self.port: str | None = None
         self.port_is_optional = False
-        self._parameters: dict[str, Parameter] = {}
-        self._converters: dict[str, convert.Converter] = {}
+        self.parameters: dict[str, Parameter] = {}
+        self.converters: dict[str, convert.Converter] = {}
         self._other_keywords: convert.Converter | None = None
         self._only_variadic: tuple[str, convert.Converter] | None = None
-        self._dataclass_fields: dict[str, set[str]] = {}
-        self._maps: set[str] = set()  # the parameters that are annotated as one
-        names = {**getattr(inner, "__globals__", {}), **scope}
-        for parameter in self._signature.parameters.values():
-            self._add(inner, parameter, names)
-        self._port_is_first = bool(self.port) and self.port == list(self._signature.parameters)[0]
-        self._passes_single = not (self.port or self._converters or self._only_variadic)
+        self.record_fields: dict[str, set[str]] = {}
+        self.maps: set[str] = set()  # the parameters that are annotated as one
+        self.names = {**getattr(inner, "__globals__", {}), **scope}
+        for parameter in self.signature.parameters.values():
+            self._add(inner, parameter, self.names)
+        self.port_is_first = bool(self.port) and self.port == list(self.signature.parameters)[0]
+        self._passes_single = not (self.port or self.converters or self._only_variadic)
+        self._passes_class = self._plain_class_of_first()
+
+    def _plain_class_of_first(self) -> type | None:
+        """A payload of this class needs no further check."""
+        if self.port or self._only_variadic or self.decorated or not self.parameters:
+            return None
+        hint = hints.resolve(next(iter(self.parameters.values())).annotation, self.names)
+        return next((cls for cls in (int, float, str, bytes, bool) if hint is cls), None)
 
     def _add(self, function: Any, parameter: Parameter, names: Mapping[str, Any]) -> None:
         name, hint = parameter.name, parameter.annotation
@@ -92,25 +100,26 @@ class Binding:
         converter = convert.converter(hint, names, self._rules, parameter=True)
         if parameter.kind is Parameter.VAR_KEYWORD:
             self._other_keywords = converter
-        if parameter.kind is Parameter.VAR_POSITIONAL and is_new and not self._parameters:
+        if parameter.kind is Parameter.VAR_POSITIONAL and is_new and not self.parameters:
             self._only_variadic = (name, converter) if converter else None
         if parameter.kind in _VARIADIC:
             return
-        self._parameters[name] = parameter
+        self.parameters[name] = parameter
         if any(map(hints.is_map, members)):
-            self._maps.add(name)
+            self.maps.add(name)
         if converter is None or (not is_new and expects_dict(function, name, hint, names)):
             return
-        self._converters[name] = converter
+        self.converters[name] = converter
         for record in filter(None, map(declared_record, members)):
-            fields = self._dataclass_fields.setdefault(name, {CLASS_KEY})
+            fields = self.record_fields.setdefault(name, {CLASS_KEY})
             fields.update(record.fields, record.aliases)
 
     def arguments(self, payload: Any, port: ReplyPort | None) -> Arguments:
         """Raises DecodeFailed if a value does not fit its annotation."""
         if payload is None and port is None:
             return _NO_ARGUMENTS
-        if self._passes_single and type(payload) is not dict:
+        if type(payload) is self._passes_class or (
+                self._passes_single and type(payload) is not dict):
             return [payload], {}
         positional: list[Any] = []
         named: dict[str, Any] = {}
@@ -118,12 +127,12 @@ class Binding:
             whole = self._receiver_of_whole(payload) or self._receiver_of_map(payload)
             if whole is None:
                 named = {name: self._convert(name, value) for name, value in payload.items()}
-            elif self._parameters[whole].kind is Parameter.KEYWORD_ONLY or self._port_is_first:
+            elif self.parameters[whole].kind is Parameter.KEYWORD_ONLY or self.port_is_first:
                 named[whole] = self._convert(whole, payload)
             else:
                 positional.append(self._convert(whole, payload))
-        elif payload is not None and self._port_is_first and self._parameters:
-            named[next(iter(self._parameters))] = self.single(payload)
+        elif payload is not None and self.port_is_first and self.parameters:
+            named[next(iter(self.parameters))] = self.single(payload)
         elif payload is not None:
             positional.append(self.single(payload))
         if self.port is not None:
@@ -134,12 +143,12 @@ class Binding:
         """Converts the only positional argument."""
         if self._only_variadic:
             return self._only_variadic[1](value, self._only_variadic[0])
-        if not self._converters:
+        if not self.converters:
             return value
-        if not self.decorated or len(self._parameters) == 1:
-            return self._convert(next(iter(self._parameters)), value)
+        if not self.decorated or len(self.parameters) == 1:
+            return self._convert(next(iter(self.parameters)), value)
         # The decorator may supply any of the parameters, so the value's shape decides.
-        for name in self._converters:
+        for name in self.converters:
             with contextlib.suppress(DecodeFailed):
                 return self._convert(name, value)
         return value
@@ -157,7 +166,7 @@ class Binding:
         if self.decorated and "argument" not in str(error):
             return None
         try:
-            self._signature.bind(*arguments[0], **arguments[1])
+            self.signature.bind(*arguments[0], **arguments[1])
         except TypeError as reason:
             if self.decorated:
                 return str(error)
@@ -169,26 +178,26 @@ class Binding:
         return None
 
     def _convert(self, name: str, value: Any) -> Any:
-        converter = self._converters.get(name) if name in self._parameters else self._other_keywords
-        if converter is None or (value is None and not self._checks_none(name)):
+        converter = self.converters.get(name) if name in self.parameters else self._other_keywords
+        if converter is None or (value is None and not self.checks_none(name)):
             return value
         return converter(value, name)
 
-    def _checks_none(self, name: str) -> bool:
-        parameter = self._parameters.get(name)
+    def checks_none(self, name: str) -> bool:
+        parameter = self.parameters.get(name)
         return self._validates and (parameter is None or parameter.default is not None)
 
     def _receiver_of_map(self, payload: dict[str, Any]) -> str | None:
         """Returns the first parameter if it takes a map, and the payload cannot be keywords."""
-        if not self._maps or (self.decorated and not self._validates):
+        if not self.maps or (self.decorated and not self._validates):
             return None
-        name, *others = self._parameters
-        if name not in self._maps or (others and payload.keys() & self._parameters.keys()):
+        name, *others = self.parameters
+        if name not in self.maps or (others and payload.keys() & self.parameters.keys()):
             return None
         if name in payload and len(payload) == 1:
             whole = self._validates and not self._fits_form(name, payload[name])
         else:
-            required = self._parameters[name].default is Parameter.empty
+            required = self.parameters[name].default is Parameter.empty
             whole = (required and name not in payload) or not self._accepts(payload)
         return name if whole else None
 
@@ -202,14 +211,14 @@ class Binding:
 
     def _receiver_of_whole(self, payload: dict[str, Any]) -> str | None:
         """Returns the dataclass parameter whose fields the map holds, if it is not keywords."""
-        for name, fields in self._dataclass_fields.items():
-            parameter = self._parameters[name]
-            if not self.decorated and name != next(iter(self._parameters)):
+        for name, fields in self.record_fields.items():
+            parameter = self.parameters[name]
+            if not self.decorated and name != next(iter(self.parameters)):
                 break
             if name in payload:
-                whole = name in fields and (not payload.keys() <= self._parameters.keys()
+                whole = name in fields and (not payload.keys() <= self.parameters.keys()
                                             or not isinstance(payload[name], (dict, type(None))))
-            elif self.decorated and len(self._parameters) > 1:
+            elif self.decorated and len(self.parameters) > 1:
                 whole = payload.keys() <= fields and not self._accepts(payload)
             else:
                 whole = parameter.default is Parameter.empty or not self._accepts(payload)
@@ -219,7 +228,7 @@ class Binding:
 
     def _accepts(self, keywords: dict[str, Any]) -> bool:
         try:
-            self._signature.bind_partial(**keywords)
+            self.signature.bind_partial(**keywords)
         except TypeError:
             return False
         return True
@@ -237,7 +246,9 @@ class EntityClass:
 
     def __init__(self, cls: type, shard_count: int, settings: Mapping[str, Any],
                  options: durability.Durability | None = None, validate: bool = False,
-                 new_placement: bool = False) -> None:
+                 new_placement: bool = False, defined: bool = False) -> None:
+        self.defined = defined
+        self.pack = packing.NAMED.pack if defined else packing.pack  # its views and later replies
         self.durability = options or durability.Durability()
         self.durability.check_class(cls)  # it may be a subclass of the decorated one
         self.version = self.durability.version
@@ -275,8 +286,8 @@ class EntityClass:
         self.overlaps = {name for name, mark in marks.items() if mark.access}
         self.restarts = bool(settings.get("on_failure"))
         self.behaviour = behaviour.with_methods(settings, marks, self.on_dead_letter)
-        self._rules = Rules(checked=validate,
-                            new_handler=validate or new_placement or self._is_new(marks))
+        self.rules = Rules(checked=validate,
+                           new_handler=validate or new_placement or self._is_new(marks))
         self.recovery_log = RecoveryLog()
         self.audit = Audit(cls.__name__)
         self.has_events = self.durability.persistence == "events"
@@ -345,5 +356,5 @@ class EntityClass:
         function = method.__func__ if type(method) is types.MethodType else _identity(method)
         if known is None or known.function is not function:
             form = DeadLetterBinding if name == self.on_dead_letter else Binding
-            known = self._bindings[name] = form(method, self.scope, self._rules)
+            known = self._bindings[name] = form(method, self.scope, self.rules)
         return known

@@ -14,7 +14,6 @@ from ..concurrency import blocking
 from ..concurrency.scope import SCOPE, Scope
 from ..error_table import ConfigMismatch, HandlerFailed, InvalidArgument, NoReply, Rejected
 from ..errors import ShardbusError
-from ..values import packing
 from . import message_identity
 
 if TYPE_CHECKING:
@@ -61,7 +60,7 @@ class ReplyPort:
         if isinstance(value, Rejected):
             self.fail(value)
         elif self._open:
-            self._send(packing.pack(value))
+            self._send(self._context._worker._classes[self._context.type].pack(value))
 
     def _send(self, payload: bytes) -> None:
         limit = self._context._worker._session.payload_limit

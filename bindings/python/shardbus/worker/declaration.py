@@ -12,10 +12,12 @@ from typing import Any
 from .. import behaviour, wire
 from ..version import __version__
 from .binding import EntityClass
+from .description import describe
 from .durable_context import SAVE_METHOD
 from .placement import Placement
 
 MAX_HANDLERS = 1024
+_DESCRIPTIONS_BYTES = 512 << 10  # of all types, since a HELLO has to fit into one frame
 _LOOP_POOL, _THREAD_POOL = range(2)
 _HOST_BYTES = 100  # leaves room for the process id
 _FEATURE_OF = {"persistence": wire.DURABLE, "remember": wire.DURABLE,
@@ -41,7 +43,25 @@ def methods_on_loop(kind: EntityClass) -> frozenset[str]:
     return frozenset([*[SAVE_METHOD] * kind.durable, *names][:MAX_HANDLERS - 1])
 
 
-def behaviour_of(kind: EntityClass) -> dict[str, Any]:
+def behaviours(classes: Mapping[str, EntityClass]) -> dict[str, dict[str, Any]]:
+    """Only a defined type relies on its description, so the others get the room that is left."""
+    found = {name: _behaviour_of(kind) for name, kind in classes.items()}
+    room = _DESCRIPTIONS_BYTES
+    for name in sorted(classes, key=lambda name: (not classes[name].defined, name)):
+        description = description_of(classes[name])
+        if classes[name].defined or len(description) <= room:
+            found[name]["description"] = description
+            room -= len(description)
+    return found
+
+
+def description_of(kind: EntityClass) -> bytes:
+    handlers = _handlers(kind)
+    listed = {*(handlers or ()), *(name for name, *_ in kind.behaviour.get("methods", ()))}
+    return describe(kind, sorted(listed), is_open=handlers is None)
+
+
+def _behaviour_of(kind: EntityClass) -> dict[str, Any]:
     """Adds to the type's settings the keys that an older node may safely ignore."""
     keys = dict(kind.behaviour)
     if kind.durable:

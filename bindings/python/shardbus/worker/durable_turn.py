@@ -13,7 +13,6 @@ from ..error_table import HandlerFailed, InvalidArgument, NoReply, Rejected
 from ..errors import Refusal
 from ..replies import Answer
 from ..session.session import Session
-from ..values.packing import pack
 from . import audit
 from .background import Work, drop_frames
 from .changes import Changes, Port
@@ -378,7 +377,7 @@ class DurableTurn(Turn):
                 changes.state or changes.events or self.method == VIEW_METHOD):
             return
         try:
-            view = pack(self.subject.entity.view())
+            view = self.subject.kind.pack(self.subject.entity.view())
         except Exception as error:  # a Rejected would keep an object whose state counts as saved
             raise RuntimeError(f"view() failed: {replies.describe(error)}") from error
         changes.reserve(len(view) - len(changes.view or b""))

@@ -155,7 +155,7 @@ class DeclaredState:
     attributes = ("state",)
 
     def __init__(self, cls: Any, declared: Declaration, strict: bool, durable: bool) -> None:
-        self._cls, self._declared, self._durable = cls, declared, durable
+        self._cls, self.declared, self._durable = cls, declared, durable
         self.strict = strict
         self.arguments: Mapping[str, object] = {}  # a test's, for the constructor
         self.takes_context = _takes_context(cls)
@@ -196,6 +196,11 @@ class DeclaredState:
         return False
 
     @property
+    def may_set_initial(self) -> bool:
+        """True if a new entity's state may differ from the defaults of its type."""
+        return self._default is not _UNSET or self._cls.__init__ is not object.__init__
+
+    @property
     def has_maps(self) -> bool:
         return bool(self._layout)
 
@@ -203,7 +208,7 @@ class DeclaredState:
         if self._default is not _UNSET:
             return _UNSET if hasattr(self._default, "__get__") else copy.deepcopy(self._default)
         try:
-            return hints.origin(self._declared.hint)()
+            return hints.origin(self.declared.hint)()
         except (TypeError, ValueError):  # it needs arguments, which the entity may have
             return _UNSET
 
@@ -217,12 +222,12 @@ class DeclaredState:
 
     def codec(self, entity: Any) -> DeclaredStateCodec:
         if self._codec is None:
-            self._codec = DeclaredStateCodec(self._declared, self.strict or self._is_provided)
+            self._codec = DeclaredStateCodec(self.declared, self.strict or self._is_provided)
         return self._codec
 
     @functools.cached_property
     def _layout(self) -> dict[type, Any]:
-        return layout_of(self._declared)
+        return layout_of(self.declared)
 
     def patcher(self, entity: Any) -> Patcher | None:
         return Patcher(self.codec(entity), self._layout) if self._layout else None

@@ -12,11 +12,13 @@ from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any
 
 from .. import clock, wire
+from ..client.defined_types import pack_reply
 from ..concurrency.cancel_signal import CancelSignal
 from ..concurrency.gate import Gate
 from ..concurrency.loop_driver import raises_on_ctrl_c
 from ..concurrency.scope import SCOPE, Scope
 from ..session.session import Session
+from ..values.compare import ATOMS
 from ..values.packing import pack
 from .activation import Activation, isolated
 from .context import ReplyPort
@@ -305,7 +307,10 @@ class Turn(Scope):
     def answer(self, value: object) -> None:
         address = self.taken[0][wire.PORT]
         if address is not None:
-            payload = pack(value)
+            if type(value) in ATOMS or not self.subject.kind.defined:
+                payload = pack(value)
+            else:
+                payload = pack_reply(self.subject.kind.cls, self.method, value)
             if len(payload) <= SMALL_REPLY_BYTES and len(self.calls) == 1:
                 self.reply = (3, 0, address, payload)
             else:

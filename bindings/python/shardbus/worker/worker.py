@@ -1,4 +1,4 @@
-"""Running entities for a cluster: classes marked with `@host`, run by a Worker.
+"""Running entities for a cluster: classes marked with `@define`, run by a Worker.
 
 Recipe and rules: PROTOCOL.md section 10.3.
 """
@@ -9,33 +9,26 @@ import asyncio
 import contextvars
 import logging
 import signal
-import sys
 import threading
 import time
-from datetime import timedelta
-from typing import Callable, Iterable, Literal, NamedTuple, Optional, Sequence, TypeVar, Union
+from typing import Iterable, Optional, Sequence, Union
 
-from .. import behaviour, checks, clock, wire
+from .. import checks, clock
 from ..concurrency import blocking
 from ..concurrency.ask_limit import AskLimit
 from . import declaration, forks
-from .binding import EntityClass
 from ..client.client import Caller, listed, new_sender
 from .context import Context as Context
 from .context import ReplyPort as ReplyPort
 from ..session.credentials import KeyPath, credentials
-from .durability import Durability
-from ..error_table import ConfigMismatch, InvalidArgument
+from ..error_table import ConfigMismatch
 from .event_loop import HandlerLoop, handler_variables
 from .executor import Executor
 from ..session.link import Link, green_threads
-from .placement import Placement, RebalancePolicy, joined_roles
 from ..concurrency.pool import Pool
 from ..session.session import Session
 from ..session.settings import Settings
 from .stop_report import EXIT_CODE, StopReport, UncleanStop
-from ..stored_messages import Redelivery
-from ..values.hints import classes_in
 from .worker_protocol import WorkerProtocol
 
 LOG = logging.getLogger("shardbus")
@@ -43,80 +36,12 @@ LOG = logging.getLogger("shardbus")
 STOP_PATIENCE = 5.0
 FINISH_SHARE = 0.6  # of that: for messages that were received and not begun
 STOP_POLL_SECONDS = 0.02
+REFUSAL_POLL_SECONDS = 1.0
 STATE_PAUSE_SECONDS = 2.0  # between two parts of the states that extend a stop
 MAX_THREADS = 4096
 WINDOW = (256, 4 << 20)  # envelopes and bytes that the node may send ahead
 BACKLOG = (32768, 32 << 20)  # unfinished messages and their bytes, with the default window
 MAX_WAITING = 2 * BACKLOG[0]  # send queue: every unfinished message may reply and call at once
-
-_Class = TypeVar("_Class", bound=type)
-
-
-class HostedType(NamedTuple):
-    name: str
-    shard_count: int
-    settings: dict
-    placement: Placement
-    durability: Durability
-    validate: bool
-
-
-def host(name: str, shards: int = 256, *,
-         persistence: Optional[Literal["none", "state", "events"]] = None, remember: bool = False,
-         reads: Literal["checked", "leased"] = "checked", snapshot_every: int = 100,
-         keep_events: Optional[int] = None, version: int = 1,
-         idle_timeout: Union[float, timedelta, None] = None, max_active: Optional[int] = None,
-         eviction: Literal["lru", "segmented_lru"] = "lru",
-         on_failure: Literal["resume", "restart"] = "resume",
-         restart_backoff: Union[float, timedelta] = 0.1,
-         restart_backoff_max: Union[float, timedelta] = 10.0,
-         slow_handler: Union[float, timedelta, None] = 1.0, mailbox_messages: int = 1000,
-         operation_window: int = 250_000,
-         singletons: Iterable[Union[str, bytes]] = (),
-         placement: Literal["least-shards", "rendezvous", "weighted", "ring",
-                            "load-aware"] = "least-shards",
-         allocation_strategy: Optional[str] = None, partitioner: Optional[str] = None,
-         rebalance: Optional[RebalancePolicy] = None, strict_state: bool = False,
-         validate: bool = False, max_concurrency: Optional[int] = None,
-         redelivery: Optional[Redelivery] = None, roles: Union[str, Iterable[str]] = (),
-         spread_zones: bool = False, view: bool = False) -> Callable[[_Class], _Class]:
-    """Marks a class as the entities of type `name`, in `shards` shards (fixed for a cluster).
-
-    The class gets a Context if its `__init__` takes one. Public methods are handlers. A declared
-    `state: SomeDataclass`, or `save()` and `load(state)`, carry its state through planned moves,
-    and with `persistence` through crashes. With `view=True`, the result of `view()` is stored with
-    each change, for `query`.
-
-    Times are seconds or timedeltas. README.md describes the options, under "Type options".
-    """
-
-    if isinstance(name, type):
-        raise InvalidArgument(
-            f"@shardbus.host of {name.__name__} has no type; write @shardbus.host(\"TYPE\")")
-    checks.text("type", name, 1, wire.TYPE_BYTES)
-    checks.whole(f"shards of {name!r}", shards, 1, wire.SHARD_COUNT)
-    settings = behaviour.settings(
-        idle_timeout=idle_timeout, max_active=max_active, eviction=eviction, on_failure=on_failure,
-        restart_backoff=restart_backoff, restart_backoff_max=restart_backoff_max,
-        slow_handler=slow_handler, mailbox_messages=mailbox_messages,
-        operation_window=operation_window, singletons=singletons, max_concurrency=max_concurrency,
-        redelivery=redelivery)
-    placed = Placement(placement, allocation_strategy, partitioner, rebalance, joined_roles(roles),
-                       spread_zones)
-    durability = Durability("none" if persistence is None else persistence, remember, reads,
-                            snapshot_every, keep_events, version, strict_state, view)
-    checks.flag("validate", validate)
-    settings.update(durability.encode())
-
-    def mark(cls: _Class) -> _Class:
-        frame = sys._getframe(1)
-        if frame.f_locals is not frame.f_globals:  # string annotations may name local classes
-            cls.__shardbus_scope__ = classes_in(frame.f_locals)
-        durability.check_class(cls)
-        cls.__shardbus_type__ = HostedType(name, shards, settings, placed, durability, validate)
-        return cls
-
-    return mark
 
 
 class Worker(Caller):
@@ -137,11 +62,7 @@ class Worker(Caller):
                  client_key: KeyPath = None, server_key: KeyPath = None,
                  max_pause: Optional[float] = None):
         hosted = checks.hosted(classes).values()
-        self._classes = {
-            mark.name: EntityClass(cls, mark.shard_count, mark.settings, mark.durability,
-                                   mark.validate, bool(mark.placement.role)
-                                   or mark.placement.spread_zones)
-            for cls, mark in hosted}
+        self._classes = {mark.name: mark.entity_class(cls) for cls, mark in hosted}
         types = tuple((mark.name, mark.shard_count, *mark.placement.encode()) for _, mark in hosted)
         self._max_pause_ms = checks.milliseconds(
             "max_pause", 0 if max_pause is None else max_pause, days=1)
@@ -160,6 +81,20 @@ class Worker(Caller):
         self._serving_on: Optional[HandlerLoop] = None
         self._report = StopReport()
 
+    @property
+    def _has_defined_type(self) -> bool:
+        return any(kind.defined for kind in self._classes.values())
+
+    def _raise_if_refused(self) -> None:
+        """A node may welcome a worker before it has read the stored releases, and then refuse it.
+
+        Without a defined type the worker keeps trying, as programs since 0.1.0 expect.
+        """
+        rejection = self._session.rejection
+        if (self._has_defined_type and self._session.refused
+                and isinstance(rejection, ConfigMismatch)):
+            raise rejection
+
     def _check_unused(self) -> None:
         if self._executor is not None:
             raise RuntimeError("a worker can only be started once; create a new Worker")
@@ -176,7 +111,7 @@ class Worker(Caller):
         self._session.settings = settings._replace(
             process=declaration.process(len(settings.addresses), self._max_pause_ms, self._threads,
                                         self._classes),
-            behaviours={key: declaration.behaviour_of(kind) for key, kind in self._classes.items()})
+            behaviours=declaration.behaviours(self._classes))
         handler_loop = loop or HandlerLoop(None)
         self._executor = Executor(self._threads, handler_loop, self.link)
         self._ask_limits[handler_loop.loop] = AskLimit(lambda: self._protocol.ask_capacity)
@@ -243,14 +178,15 @@ class Worker(Caller):
         """Runs until Ctrl-C or SIGTERM, and then calls `stop(stop_timeout)`.
 
         Only the main thread hears of signals. There, a stop that is not clean raises SystemExit(6).
+        Raises ConfigMismatch if the nodes refuse a defined type, also after their first welcome.
         """
         checks.milliseconds("stop_timeout", stop_timeout)
         hears = threading.current_thread() is threading.main_thread()
         before = signal.signal(signal.SIGTERM, forks.interrupt) if hears else None
         try:
             self.start(timeout)
-            while not self.link.wait_over(1.0):
-                pass
+            while not self.link.wait_over(REFUSAL_POLL_SECONDS):
+                self._raise_if_refused()
         except KeyboardInterrupt:
             pass
         finally:
@@ -275,6 +211,9 @@ class Worker(Caller):
         try:
             await asyncio.wrap_future(
                 control.submit(contextvars.copy_context().run, self.start, timeout))
+            while self._has_defined_type:
+                await asyncio.sleep(REFUSAL_POLL_SECONDS)
+                self._raise_if_refused()
             await asyncio.Event().wait()
         finally:
             self.link.stop_waiting()
