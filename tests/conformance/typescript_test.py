@@ -19,13 +19,13 @@ def test_package(tmp_path, suite):
         run("node", tests, timeout=300, env=environment(NODE_ADDRESS=site.addresses["a"]))
 
 
-@pytest.mark.parametrize("suite", ["slots", "enqueue", "close"])
+@pytest.mark.parametrize("suite", ["slots", "enqueue", "close", "descriptions"])
 def test_against_a_mock_node(suite):
     tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
     run("node", tests, timeout=300)
 
 
-@pytest.mark.parametrize("suite", ["testing", "rebuilding"])
+@pytest.mark.parametrize("suite", ["testing", "rebuilding", "define", "releases"])
 def test_the_test_kit(suite):
     tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
     run("node", tests, timeout=300, env=environment(SHARDBUS_BIN_DIR=str(BIN)))

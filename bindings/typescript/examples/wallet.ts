@@ -1,10 +1,10 @@
-import { Client, defineEntity, Refusal, ShardbusError, Worker } from "shardbus";
+import { Client, define, Refusal, ShardbusError, Worker } from "shardbus";
 
-const wallet = defineEntity("wallet", {
-  persistence: "state",
-  state: () => ({ total: 0 }),
+const wallet = define("wallet", {
+  state: { total: 0 },
+  payloadShapes: { add: 0 },
   handlers: {
-    add({ state }, amount: number) {
+    add({ state }, amount) {
       if (state.total + amount < 0) throw new Refusal("invalid_argument", "insufficient funds");
       return state.total += amount; // sent once the new total is committed
     },

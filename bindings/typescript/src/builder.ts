@@ -1,11 +1,11 @@
 // Turns what was read, or what an upgrade returned, into the declared types.
 
 import { type Fields, kindOf, UUID } from "./kinds.js";
-import { declaredAs, Path } from "./path.js";
+import { declaredAs, Path, SHAPES } from "./path.js";
 import { Entries, Inexact } from "./reader.js";
+import { noneOf, type Rules, staysUnset } from "./rules.js";
 import { type Form, type RecordForm, UNDECLARED } from "./shape.js";
 import { TrackedMap } from "./tracked-map.js";
-import type { Rules } from "./values.js";
 
 const RFC_3339 = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
 
@@ -47,7 +47,7 @@ export class Builder {
     if (value instanceof Inexact) throw this.#path.error(value.nearest, value.why);
     if (form.kind === "any" || form.kind === "undeclared") return this.#undeclared(value, form);
     if (form.kind === "optional") {
-      return value === null || value === undefined ? form.none
+      return value === null || value === undefined ? noneOf(form, this.rules)
         : this.build(value, form.item, initial);
     }
     const built = this.#scalar(value, form) ?? this.#container(value, form, initial);
@@ -130,7 +130,7 @@ export class Builder {
     if (Array.isArray(value)) return value.map((item, index) => this.#child(index, item, form));
     const pairs = pairsOf(value);
     if (!pairs) return value;
-    if (checks) throw this.#path.error(value, "declare its fields in stateShape or eventShape");
+    if (checks) throw this.#path.error(value, `declare its fields in ${SHAPES}`);
     // Programs for 0.2.0 expect numeric keys as strings.
     const named = pairs.every(([key]) => typeof key === "string"
       || typeof key === "number" && form.kind === "undeclared");
@@ -169,7 +169,8 @@ export class Builder {
       if (!strict) {
         record[name] = item === null ? null : this.#child(name, item, field ?? UNDECLARED);
       } else if (field) {
-        record[name] = this.#child(name, item, field, defaults?.[name]);
+        const built = this.#child(name, item, field, defaults?.[name]);
+        if (built !== undefined || !staysUnset(field, this.rules)) record[name] = built;
       } else if (this.#stored) {
         throw this.#misfit(item, "no such field is declared", name);
       }
@@ -181,21 +182,21 @@ export class Builder {
 
   #addMissing(record: Fields, form: RecordForm, defaults?: Fields): void {
     for (const [name, field] of form.fields) {
-      if (Object.hasOwn(record, name)) continue;
+      if (Object.hasOwn(record, name) || staysUnset(field, this.rules)) continue;
       this.#path.keys.push(name);
       record[name] = defaults && Object.hasOwn(defaults, name) ? defaults[name]
-        : this.#defaultOf(field);
+        : this.defaultOf(field);
       this.#path.keys.pop();
     }
   }
 
-  #defaultOf(form: Form): unknown {
-    if (form.kind === "optional") return form.none;
+  defaultOf(form: Form): unknown {
+    if (form.kind === "optional") return noneOf(form, this.rules);
     if (!this.#stored || form.kind === "variant") throw this.#misfit(undefined, "it is required");
     switch (form.kind) {
       case "any": case "undeclared": return null;
       case "enum": return form.members[0];
-      case "tuple": return form.items.map((item) => this.#defaultOf(item));
+      case "tuple": return form.items.map((item) => this.defaultOf(item));
       case "list": case "set": return this.build([], form);
       case "map": case "record": return this.build({}, form);
       default: return this.build(structuredClone(form.initial), form);

@@ -3,10 +3,11 @@ import type { Warn } from "./dialer.js";
 import { ClosedError, ShardbusError, UndeliveredError } from "./errors.js";
 import { Numbered } from "./numbered.js";
 import { errorFromBody } from "./rejected.js";
+import type { Rules } from "./rules.js";
 import type { Session } from "./session.js";
 import { TellLedger } from "./tell-ledger.js";
 import { type Timed, Timeouts } from "./timeouts.js";
-import { read, type Rules } from "./values.js";
+import { read } from "./values.js";
 import { Condition, onAbort } from "./waiting.js";
 import {
   encode, ENQUEUE_TYPE, type Envelope, GREETED, type Headers, Kind, WATCH_TYPE,

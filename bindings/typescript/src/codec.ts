@@ -9,9 +9,10 @@ import { type Fields, kindOf } from "./kinds.js";
 import { Subjects, type Warn } from "./log.js";
 import { Patcher } from "./patcher.js";
 import { fieldOf, Path } from "./path.js";
+import { type Rules, rulesFor } from "./rules.js";
 import { ANY, inferForm, tracks } from "./shape.js";
 import { copyOf, differenceOf } from "./trees.js";
-import { read, type Rules, rulesFor } from "./values.js";
+import { read } from "./values.js";
 import { Writer } from "./writer.js";
 
 function requireEqual(before: unknown, after: unknown): void {
@@ -34,17 +35,18 @@ export class Codec {
   readonly isPlain: boolean;
   /** Only a durable type has it. */
   readonly initial?: InitialStates;
-  readonly #state: Rules;
-  readonly #event: Rules;
+  readonly stateRules: Rules;
+  readonly eventRules: Rules;
   #infers: boolean;
   #tracks?: boolean;
   readonly #converted = new Subjects();
 
   constructor(private readonly definition: AnyDefinition, private readonly version: number,
-              durable: boolean) {
+              durable: boolean, defined: boolean) {
     const { stateShape, eventShape, strictState = false, save } = definition;
-    this.#state = rulesFor("state", durable ? "stored" : "moved", stateShape, strictState);
-    this.#event = rulesFor("event", "stored", eventShape, strictState);
+    this.stateRules =
+      rulesFor("state", durable ? "stored" : "moved", stateShape, strictState, defined);
+    this.eventRules = rulesFor("event", "stored", eventShape, strictState, defined);
     // A save that was written for 0.2.0 may not expect the initial state.
     this.#infers = stateShape === undefined && (strictState || !save);
     this.isPlain = !save && !definition.load;
@@ -58,31 +60,40 @@ export class Codec {
 
   newState(): unknown {
     const state = synchronous("state", this.definition.state?.());
-    if (this.#infers) this.#state.form = inferForm(this.#save(state));
+    if (this.#infers) this.stateRules.form = inferForm(this.#save(state));
     this.#infers = false;
-    this.#tracks ??= tracks(this.#state.form) || tracks(inferForm(state));
+    this.#tracks ??= tracks(this.stateRules.form) || tracks(inferForm(state));
     return state;
+  }
+
+  /** Returns a new state as it is saved, with the rules that it implies. It fixes nothing. */
+  specimen(): { rules: Rules; saved: unknown } {
+    const saved = this.#save(synchronous("state", this.definition.state?.()));
+    const rules = this.stateRules;
+    return { rules: this.#infers ? { ...rules, form: inferForm(saved) } : rules, saved };
   }
 
   /** Returns undefined if every state of this type is written whole. */
   patcher(loaded?: Uint8Array): Patcher | undefined {
     const { save, load, persistence } = this.definition;
     return this.#tracks && persistence === "state" && !save && !load
-      ? new Patcher(this.#state, loaded) : undefined;
+      ? new Patcher(this.stateRules, loaded) : undefined;
   }
 
   packState(state: unknown, warn?: Warn): Uint8Array {
     const { save, load, strictState } = this.definition;
     const saved = this.#save(state);
-    const writer = new Writer(this.#state);
+    const writer = new Writer(this.stateRules);
     const data = writer.pack(saved);
     if (writer.loss && !load) throw writer.loss;
     if (!load && kindOf(saved) !== kindOf(state)) requireEqual(state, saved);
     if (writer.loss || strictState && (save ?? load)) {
-      const loaded = this.#load(read(data, this.#state));
+      const loaded = this.#load(read(data, this.stateRules));
       if (strictState) requireEqual(state, loaded);
       const again = this.#save(loaded); // this also covers private fields
-      if (this.#state.strict || !this.#packsAlike(again, data, writer)) requireEqual(saved, again);
+      if (this.stateRules.strict || !this.#packsAlike(again, data, writer)) {
+        requireEqual(saved, again);
+      }
     }
     if (writer.conversions && warn) this.#warnOf("state", writer.conversions, warn);
     return data;
@@ -90,15 +101,15 @@ export class Codec {
 
   /** Added fields are taken from `initial`, which must be a new state. */
   unpackState(version: number, data: Uint8Array, initial: unknown): unknown {
-    const defaults = this.#state.strict ? this.#save(initial) : undefined;
-    return this.#load(this.#read("upgradeState", this.#state, version, data, defaults));
+    const defaults = this.stateRules.strict ? this.#save(initial) : undefined;
+    return this.#load(this.#read("upgradeState", this.stateRules, version, data, defaults));
   }
 
   packEvent(event: unknown, warn: (text: string) => void): Uint8Array {
-    const writer = new Writer(this.#event);
+    const writer = new Writer(this.eventRules);
     const data = writer.pack(event);
     // apply only ever gets an event as it is read back, and programs for 0.2.0 rely on that form.
-    if (writer.loss && this.#event.strict) throw writer.loss;
+    if (writer.loss && this.eventRules.strict) throw writer.loss;
     if (writer.loss && this.#converted.isNew("a loss")) {
       warn(`an event was converted, which strictState would refuse: ${writer.loss.text}`);
     }
@@ -107,7 +118,7 @@ export class Codec {
   }
 
   unpackEvent(version: number, data: Uint8Array): unknown {
-    return this.#read("upgradeEvent", this.#event, version, data);
+    return this.#read("upgradeEvent", this.eventRules, version, data);
   }
 
   /** Returns the state after an event. */
@@ -124,7 +135,7 @@ export class Codec {
   /** Returns the stored part of a state as plain data, which for a plain state is that itself. */
   imageOf(state: unknown): unknown {
     return this.isPlain ? state
-      : read(new Writer(this.#state).pack(this.#save(state)), this.#state);
+      : read(new Writer(this.stateRules).pack(this.#save(state)), this.stateRules);
   }
 
   fromImage(image: unknown): unknown {
@@ -132,7 +143,7 @@ export class Codec {
   }
 
   fieldAt(path: unknown[]): string {
-    return `state${fieldOf(path, this.#state.form)}`;
+    return `state${fieldOf(path, this.stateRules.form)}`;
   }
 
   /** Returns the first stored field that would differ after a recovery. */
@@ -150,7 +161,7 @@ export class Codec {
 
   /** Whether `load` has restored what was lost, although other parts were converted. */
   #packsAlike(again: unknown, data: Uint8Array, first: Writer): boolean {
-    const writer = new Writer(this.#state);
+    const writer = new Writer(this.stateRules);
     return Buffer.compare(writer.pack(again), data) === 0 && writer.loss?.text === first.loss?.text;
   }
 

@@ -1,6 +1,7 @@
 import { type ErrorCode, ShardbusError } from "./errors.js";
+import { rulesFor } from "./rules.js";
 import { shape, type ValueOf } from "./shape.js";
-import { read, rulesFor } from "./values.js";
+import { read } from "./values.js";
 
 /** The method under which `onDeadLetter` gets its messages. */
 export const DEAD_LETTER_METHOD = "on_dead_letter";

@@ -53,7 +53,8 @@ export class Dialer {
   readonly #failures = new Map<Address, ShardbusError>();
 
   constructor(addresses: string | readonly string[], private readonly options: ConnectOptions,
-              hello: { role: string }, private readonly events: SessionEvents) {
+              hello: { role: string },
+              private readonly events: SessionEvents & { refused?(why: ShardbusError): void }) {
     this.#addresses = parseAddresses(addresses);
     if (hello.role === "worker") { // so that workers with one list spread over the nodes
       this.#addresses.push(...this.#addresses.splice(0, randomInt(this.#addresses.length)));
@@ -126,6 +127,7 @@ export class Dialer {
       // A node that has stopped may start again.
       this.refusal = refused && errors.length === this.#addresses.length
         && errors.every(({ code }) => code !== "stopped") ? this.#whyNot() : undefined;
+      if (this.refusal) this.events.refused?.(this.refusal);
       const pause = Math.max(retryAfterMs, backoff * (0.5 + Math.random() / 2));
       await sleep(pause, undefined, { signal }).catch(() => undefined);
     }

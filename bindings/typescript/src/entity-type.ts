@@ -7,7 +7,7 @@ import type { EntityId } from "./entity-ref.js";
 import { checkHooks } from "./hooks.js";
 import type { AsCalled, Plain } from "./plain.js";
 import { encodePolicy, type Redelivery } from "./redelivery.js";
-import { type Rules, rulesFor } from "./values.js";
+import { type Rules, rulesFor } from "./rules.js";
 
 const LISTED_METHODS = 1024; // the most that HELLO takes
 
@@ -107,7 +107,7 @@ export type MethodsOf<Table> = {
     ? (...rest: Rest) => Result : never;
 };
 
-/** The result of `defineEntity`. Pass it to a worker to host it, or to `entity` for typed calls. */
+/** The result of `define`. Pass it to a worker to host it, or to `entity` for typed calls. */
 export class EntityType<Methods = unknown, View = unknown> {
   /** These two exist only for the type checker. */
   declare readonly methods?: Methods;
@@ -130,7 +130,7 @@ export class EntityType<Methods = unknown, View = unknown> {
   /** The features without which a node would ignore part of the definition. */
   readonly needs: string[] = [];
 
-  constructor(readonly name: string, readonly definition: AnyDefinition) {
+  constructor(readonly name: string, readonly definition: AnyDefinition, readonly defined = false) {
     check.text("the type", name, 1, 64);
     if (name.startsWith("$")) throw check.invalid("the type", name, "names with $ are reserved");
     checkHooks(name, definition);
@@ -159,7 +159,7 @@ export class EntityType<Methods = unknown, View = unknown> {
       deactivation_hook: definition.onDeactivate && true,
     };
     this.hosted = [name, this.shards, ...placementOf(definition)];
-    this.codec = new Codec(definition, this.version, this.durable);
+    this.codec = new Codec(definition, this.version, this.durable, defined);
     this.payloads = this.#rulesByMethod("payload", { ...definition.payloadShapes, ...hookShape });
     this.replies = this.#rulesByMethod("reply", definition.replyShapes);
     this.viewRules = rulesFor("view", "sent", definition.viewShape);
@@ -213,8 +213,10 @@ export class EntityType<Methods = unknown, View = unknown> {
 
   #rulesByMethod(root: string, shapes: Record<string, unknown> = {}): Map<string, Rules> {
     return new Map(Object.entries(shapes).map(([method, shape]) => {
-      if (this.handlers.has(method)) return [method, rulesFor(root, "sent", shape)];
-      throw check.invalid(`a key of ${root}Shapes`, method, `name a method of ${this.name}`);
+      if (!this.handlers.has(method)) {
+        throw check.invalid(`a key of ${root}Shapes`, method, `name a method of ${this.name}`);
+      }
+      return [method, rulesFor(root, "sent", shape, false, this.defined)];
     }));
   }
 
@@ -228,6 +230,16 @@ export class EntityType<Methods = unknown, View = unknown> {
       this.handlers.set(method, { run: run.bind(table), readOnly });
     }
   }
+}
+
+/** Checks the types that a program has listed. */
+export function byName(types: readonly EntityType[]): Map<string, EntityType> {
+  const found = new Map<string, EntityType>();
+  for (const type of Array.isArray(types) ? types as unknown[] : []) {
+    if (type instanceof EntityType) found.set(type.name, type as EntityType);
+  }
+  if (found.size && found.size === new Set(types).size) return found;
+  throw check.invalid("types", types, "list results of define, with distinct names");
 }
 
 function placementOf({ roles = [], spreadZones = false }: AnyDefinition): unknown[] {
@@ -262,7 +274,7 @@ function behaviourOf(given: AnyDefinition, coalesced: Set<string>): object {
   };
 }
 
-/** Defines an entity type. Throws `invalid_argument` for a definition that cannot work. */
+/** Declares a type with the defaults of releases 0.1 to 0.3. A new type should use `define`. */
 export function defineEntity<
   State = undefined, Event = never,
   Writes extends Handlers<State, Event> = Handlers<State, Event>,
@@ -277,4 +289,4 @@ export function defineEntity<
 }
 
 /** A table that was left out has no methods, rather than all. */
-type Known<Table> = string extends keyof Table ? unknown : Table;
+export type Known<Table> = string extends keyof Table ? unknown : Table;

@@ -1,6 +1,9 @@
 export { Client, type ClientOptions, type WaitOptions } from "./client.js";
 export type { Context, Schedule } from "./context.js";
 export type { DeadLetter } from "./dead-letter.js";
+export type { DataOf, Declaration, MessageOf } from "./declaration.js";
+export { define } from "./define.js";
+export { describe, type Description } from "./description.js";
 export type { ConnectOptions } from "./dialer.js";
 export type {
   AnyMethods, AskOptions, EnqueueOptions, EntityId, EntityRef, TellOptions, Trace,

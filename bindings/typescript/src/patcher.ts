@@ -2,9 +2,9 @@
 
 import { kindOf } from "./kinds.js";
 import { Output } from "./output.js";
+import type { Rules } from "./rules.js";
 import { isSigned, sign } from "./signature.js";
 import { StoredMap } from "./stored-map.js";
-import type { Rules } from "./values.js";
 import { EDIT, Writer } from "./writer.js";
 
 const NO_CHANGES = "\x90";

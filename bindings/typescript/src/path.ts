@@ -4,6 +4,8 @@ import { type ErrorCode, ShardbusError } from "./errors.js";
 import type { Form } from "./shape.js";
 
 const SHOWN_STEPS = 16;
+/** Where a remedy sends the reader for the declaration of stored data. */
+export const SHAPES = "state or events (with defineEntity, in stateShape or eventShape)";
 
 function step(key: unknown): string {
   return typeof key === "string" && /^[A-Za-z_$][\w$]{0,63}$/.test(key) ? `.${key}`

@@ -7,17 +7,22 @@ import { type EntityId, packPayload } from "./entity-ref.js";
 import type { EntityType } from "./entity-type.js";
 import { ShardbusError } from "./errors.js";
 import type { Reads } from "./reads.js";
-import { rulesFor, unpack } from "./values.js";
+import { rulesFor } from "./rules.js";
+import { unpack } from "./values.js";
 
 type Scalar = string | number | bigint | boolean | Date | null;
+type Operator = "=" | "!=" | "<" | "<=" | ">" | ">=" | "contains" | "starts_with";
 
 /** The field `a.b` is nested. */
 export type Comparison =
-  readonly [field: string, operator: "=" | "!=" | "<" | "<=" | ">" | ">=", value: Scalar];
+  | readonly [field: string, operator: Operator, value: Scalar]
+  | readonly [field: string, operator: "in", values: readonly Scalar[]];
 
 export interface PageOptions {
-  /** The most items that are fetched at once, from 1 to 1000. Default: the node's choice. */
+  /** The most items that are fetched at once, from 1 to 1000. Default: 1000. */
   pageSize?: number;
+  /** The most items in all. Default: no limit. */
+  limit?: number;
   /** For each page. Default: 5000. */
   timeoutMs?: number;
   /** Rejects the iteration with the signal's reason. */
@@ -63,21 +68,24 @@ function explain(error: unknown): never {
 }
 
 async function* paged<Item>(reads: Reads, method: string, type: string | EntityType, fields: object,
-                            { pageSize, timeoutMs = 5000, signal }: PageOptions) {
+                            { pageSize, limit, timeoutMs = 5000, signal }: PageOptions) {
   const request = { ...fields,
-    type: check.text("the type", typeof type === "object" ? type?.name : type, 1, 64),
-    limit: pageSize === undefined ? undefined : check.integer("pageSize", pageSize, 1, 1000) };
+    type: check.text("the type", typeof type === "object" ? type?.name : type, 1, 64) };
+  const size = pageSize === undefined ? 1000 : check.integer("pageSize", pageSize, 1, 1000);
+  let left = check.integer("limit", limit ?? Number.MAX_SAFE_INTEGER, 0, Number.MAX_SAFE_INTEGER);
+  if (left === 0) return;
   let page: Page<Item> = {};
   do {
     const message = { type: "$node", id: new Uint8Array(), method, headers: null,
-      payload: packPayload({ ...request, after: page.next }) };
+      payload: packPayload({ ...request, limit: Math.min(size, left), after: page.next }) };
     page = unpack(await reads.ask(message, check.duration("timeoutMs", timeoutMs), signal)
       .catch(explain)) as Page<Item>;
     for (const item of page.rows ?? page.ids ?? []) {
       signal?.throwIfAborted();
       yield item;
+      left -= 1;
     }
-  } while (page.next);
+  } while (page.next && left > 0);
 }
 
 export async function* query<View>(reads: Reads, type: string | EntityType,

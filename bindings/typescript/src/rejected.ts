@@ -3,8 +3,9 @@
 import * as check from "./checks.js";
 import { ERRORS } from "./error-table.js";
 import { describe, ShardbusError } from "./errors.js";
+import { rulesFor } from "./rules.js";
 import type { ValueOf } from "./shape.js";
-import { read, rulesFor, write } from "./values.js";
+import { read, write } from "./values.js";
 
 const NAME_BYTES = 128;
 const CAUSE_BYTES = 64;

@@ -66,6 +66,7 @@ export async function retrying(attempt: Attempt, first: Message, given: RetryPol
   const elapsed = () => performance.now() - began;
   const left = () => Math.max(1, Math.min(policy.attemptTimeoutMs, timeoutMs - (elapsed() | 0)));
   let uncertain: ShardbusError | undefined;
+  let refusal: ShardbusError | undefined;
   for (let number = 1; ; number++) {
     try {
       if (uncertain) await requireDeduplication(attempt, first.type, elapsed(), left());
@@ -79,6 +80,7 @@ export async function retrying(attempt: Attempt, first: Message, given: RetryPol
       // A rejection settles earlier attempts too: had one succeeded, this would be its reply.
       if (!(error instanceof ShardbusError) || error instanceof Rejected) throw error;
       if (error.mayHaveHappened) uncertain = error;
+      else if (error.code === "overloaded") refusal = error;
       const backoff = Math.min(policy.backoffMs * 2 ** (number - 1), policy.maxBackoffMs)
         * (0.5 + Math.random() / 2);
       const pause = Math.max(backoff, advisedPause(error, timeoutMs - elapsed()));
@@ -86,10 +88,12 @@ export async function retrying(attempt: Attempt, first: Message, given: RetryPol
       const transient = error.retry !== "no" || error.code === "stopped"
         && !(error instanceof ClosedError);
       if (!transient || number >= policy.maxAttempts || elapsed() + pause >= timeoutMs) {
-        if (!uncertain || error.mayHaveHappened) throw error;
+        // Waiting after the refusal used up the time, and it says when to try again.
+        const last = error.code === "expired" ? refusal ?? error : error;
+        if (!uncertain || last.mayHaveHappened) throw last;
         const unknown = new ShardbusError("unknown_outcome", `an attempt may have taken effect `
-          + `(${uncertain.message}), and retrying ended with ${error.message}`, { cause: error });
-        throw Object.assign(unknown, { causeCode: error.causeCode });
+          + `(${uncertain.message}), and retrying ended with ${last.message}`, { cause: last });
+        throw Object.assign(unknown, { causeCode: last.causeCode });
       }
       await within(new Promise(() => undefined), pause, signal, () => undefined);
     }

@@ -1,5 +1,5 @@
 // Types are erased at run time, and several of them share a MessagePack form. A shape says which
-// one to rebuild (lib/docs/values.md).
+// one to rebuild (lib/docs/entities/values.md).
 
 import { invalid } from "./checks.js";
 import { type Fields, kindOf } from "./kinds.js";
@@ -97,6 +97,13 @@ export function tracks(form: Form): boolean {
     case "record": return [...form.fields.values(), form.rest ?? ANY].some(tracks);
     default: return false;
   }
+}
+
+/** Whether stored data may lack a value of this form, even if no initial state supplies it. */
+export function hasDefault(form: Form): boolean {
+  if (form.kind === "tuple") return form.items.every(hasDefault);
+  if (form.kind === "record") return [...form.fields.values()].every(hasDefault);
+  return form.kind !== "variant";
 }
 
 function memberOf(tag: string, name: string, example: unknown): RecordForm {

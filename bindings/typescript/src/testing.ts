@@ -1,4 +1,4 @@
-// The entry point `shardbus/testing`. lib/docs/testing.md is the guide.
+// The entry point `shardbus/testing`. lib/docs/entities/testing.md is the guide.
 
 import { type Broker, startBroker } from "./broker.js";
 import * as check from "./checks.js";
@@ -20,6 +20,8 @@ const FLAGS = ["--testing", "--builtin-types=false", "--log-level=warn", "--leas
 export interface ClusterOptions {
   /** Rebuilds a durable entity from its stored bytes between any two messages. Default: true. */
   recover?: boolean;
+  /** Where the clock starts. Default: the present. */
+  startAt?: Date;
   /** Real time for all that is due at one instant (default 10000). An advance gets 30 of these. */
   timeoutMs?: number;
   /** Flags of shardbusd, which win over the kit's own. */
@@ -33,7 +35,10 @@ export class Cluster implements AsyncDisposable {
   #lastRead = 0; // the number of a dead letter
 
   static async start(types: readonly EntityType[], options: ClusterOptions = {}): Promise<Cluster> {
-    const { recover = true, flags = [] } = options;
+    const { recover = true, flags = [], startAt } = options;
+    if (startAt !== undefined && !(startAt instanceof Date && startAt.getTime() >= 0)) {
+      throw check.invalid("startAt", startAt, "use a Date from 1970 on");
+    }
     const timeoutMs = check.duration("timeoutMs", options.timeoutMs ?? TIMEOUT_MS);
     const roles = new Set([types].flat().flatMap( // the worker refuses anything else
       (type) => type instanceof EntityType ? type.definition.roles ?? [] : []));
@@ -43,19 +48,29 @@ export class Cluster implements AsyncDisposable {
       ...[...roles].map((role) => `--roles=${role}`), ...flags]);
     let report: Warn | undefined = escaping(options.warn);
     const warn: Warn = (...warning) => report?.(...warning);
-    let worker: Worker | undefined;
+    const workers = new Set<Worker>();
+    const deploy = async (release: readonly EntityType[]) => {
+      const earlier = [...workers];
+      // It attaches first, so that a refusal changes nothing and states in memory can move to it.
+      workers.add(await Worker.start(broker.address, release, { warn, maxPauseMs: check.DAY_MS }));
+      for (const worker of earlier) {
+        await worker.stop({ timeoutMs }).finally(() => workers.delete(worker));
+      }
+    };
     let client: Client | undefined;
     // The broker goes first, because a graceful stop would wait for stuck handlers.
     const close = async () => {
       report = undefined;
       await broker.kill();
-      await Promise.allSettled([worker?.stop({ timeoutMs: 1 }), client?.close({ timeoutMs: 1 })]);
+      await Promise.allSettled([...[...workers].map((worker) => worker.stop({ timeoutMs: 1 })),
+        client?.close({ timeoutMs: 1 })]);
     };
     try {
-      worker = await Worker.start(broker.address, types, { warn, maxPauseMs: check.DAY_MS });
       client = await Client.connect(broker.address, { warn });
-      const cluster: Cluster = new Cluster(broker, client, timeoutMs,
+      const cluster: Cluster = new Cluster(broker, client, timeoutMs, deploy,
         () => cluster.#warnOfUnread(warn).finally(close));
+      if (startAt) await cluster.#control("test_start_at", { ms: startAt.getTime() });
+      await deploy(types);
       // Otherwise the first ask would spend its timeout waiting for the shards.
       await cluster.#control("test_advance", { timeout_ms: Math.max(timeoutMs, TIMEOUT_MS) });
       return cluster;
@@ -71,6 +86,11 @@ export class Cluster implements AsyncDisposable {
     /** For queries, and for code that takes a client. `advance` waits for its earlier tells. */
     readonly client: Client,
     private readonly timeoutMs: number,
+    /**
+     * Replaces the running types with a new release. Stored data, reminders and the clock stay.
+     * If the node refuses it, this rejects with `config_mismatch` and the earlier one goes on.
+     */
+    readonly deploy: (types: readonly EntityType[]) => Promise<void>,
     /** Ends the broker and the worker, without running any hook. */
     readonly close: () => Promise<void>,
   ) {}

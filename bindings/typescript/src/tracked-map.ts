@@ -1,4 +1,4 @@
-// A Map that knows which of its entries have changed (lib/docs/large-states.md).
+// A Map that knows which of its entries have changed (lib/docs/state/large-states.md).
 
 /** What has happened to a map since it was last saved. */
 export class Notes {

@@ -1,29 +1,12 @@
-// Payloads, replies, states and events (lib/docs/values.md).
+// Payloads, replies, states and events (lib/docs/entities/values.md).
 
 import { Builder } from "./builder.js";
 import { describe, ShardbusError } from "./errors.js";
 import { Reader } from "./reader.js";
-import { type Form, formOf, UNDECLARED } from "./shape.js";
+import { mayBeEmpty, type Rules, rulesFor, type Use } from "./rules.js";
+import { UNDECLARED } from "./shape.js";
 import { encode } from "./wire.js";
 import { Writer } from "./writer.js";
-
-/** A value that is moved or stored must come back as it is. */
-type Use = "sent" | "moved" | "stored";
-
-export interface Rules {
-  /** What errors call the value. */
-  root: string;
-  use: Use;
-  form: Form;
-  /** A value must fit the form. Otherwise the form only says what to rebuild where it fits. */
-  strict: boolean;
-  sortsSets?: boolean;
-}
-
-export function rulesFor(root: string, use: Use, shape?: unknown, strict = false): Rules {
-  return shape === undefined ? { root, use, form: UNDECLARED, strict }
-    : { root, use, form: formOf(shape), strict: true };
-}
 
 export const PLAIN = rulesFor("value", "sent");
 
@@ -53,6 +36,8 @@ export function write(value: unknown, rules = PLAIN): Uint8Array {
 export function read(packed: Uint8Array | null | undefined, rules = PLAIN,
                      initial?: unknown): unknown {
   try {
+    const isNil = !packed?.length || packed.length === 1 && packed[0] === 0xc0;
+    if (isNil && mayBeEmpty(rules)) return {};
     if (!packed?.length) return new Builder(rules, true).build(null, rules.form);
     const count = isAsSent(rules) ? countIn(packed) : undefined;
     if (count !== undefined) return count;

@@ -2,7 +2,8 @@
 
 import type { Message } from "./calls.js";
 import type { Reads } from "./reads.js";
-import { pack, read, type Rules, unpack } from "./values.js";
+import type { Rules } from "./rules.js";
+import { pack, read, unpack } from "./values.js";
 import { onAbort } from "./waiting.js";
 import { WATCH_TYPE } from "./wire.js";
 

@@ -1,9 +1,9 @@
-import { once } from "node:events";
 import { parseAddresses } from "./addresses.js";
 import { Calls } from "./calls.js";
 import * as check from "./checks.js";
+import { behavioursOf } from "./description.js";
 import { type ConnectOptions, Dialer, type Warn } from "./dialer.js";
-import { EntityType } from "./entity-type.js";
+import { byName, type EntityType } from "./entity-type.js";
 import { ClosedError, ShardbusError } from "./errors.js";
 import { loadInspector } from "./hidden.js";
 import { Host, WINDOW } from "./host.js";
@@ -22,14 +22,15 @@ const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 
 /** Runs entities for one node at a time. It reconnects by itself until it is stopped. */
 export class Worker implements AsyncDisposable {
-  readonly #types = new Map<string, EntityType>();
+  readonly #types: ReadonlyMap<string, EntityType>;
   readonly #warn: Warn;
   readonly #calls: Calls;
   readonly #dialer: Dialer;
   readonly #changed = new Condition();
   readonly #maxPauseMs: number;
   readonly #lostStates = new Map<string, number>();
-  readonly #stopBegan = new AbortController();
+  /** Wakes `runUntilSignal`. */
+  readonly #ending = new Condition();
   /** One for each open session. All but the newest are closing, and have no entities. */
   readonly #hosts = new Map<Session, Host>();
   /** What a closing session had no credit for. */
@@ -50,12 +51,7 @@ export class Worker implements AsyncDisposable {
 
   private constructor(addresses: string | readonly string[], types: readonly EntityType[],
                       options: ConnectOptions) {
-    for (const type of Array.isArray(types) ? types as unknown[] : []) {
-      if (type instanceof EntityType) this.#types.set(type.name, type as EntityType);
-    }
-    if (!this.#types.size || this.#types.size !== new Set(types).size) {
-      throw check.invalid("types", types, "list results of defineEntity, with distinct names");
-    }
+    this.#types = byName(types);
     this.#warn = escaping(options.warn);
     this.#calls = new Calls(this.#warn);
     this.#maxPauseMs = check.duration("maxPauseMs", options.maxPauseMs ?? 0, 0);
@@ -64,7 +60,7 @@ export class Worker implements AsyncDisposable {
       role: "worker", features: views ? [...FEATURES, "views"] : FEATURES, credit: WINDOW,
       process: describeProcess(parseAddresses(addresses).length, this.#maxPauseMs),
       types: [...this.#types.values()].map(({ hosted }) => hosted),
-      behaviours: Object.fromEntries(types.map(({ name, behaviour }) => [name, behaviour])),
+      behaviours: behavioursOf([...this.#types.values()]),
     };
     this.#dialer = new Dialer(addresses, options, hello, {
       opened: (session) => this.#opened(session),
@@ -73,6 +69,7 @@ export class Worker implements AsyncDisposable {
       acknowledged: (session) => this.#calls.acknowledged(session),
       ticked: () => this.#pauses?.tick(),
       closed: (session, why) => this.#closed(session, why),
+      refused: () => this.#ending.notify(),
     });
   }
 
@@ -82,6 +79,7 @@ export class Worker implements AsyncDisposable {
    * It rejects with `unknown_outcome` if an entity could not be saved or was dropped meanwhile, or
    * if replies or tells were lost with their session.
    * Messages that have not started after half the timeout go back to the node.
+   * It rejects with `config_mismatch` if all nodes are refusing a worker with a type of `define`.
    * States that no other host takes are not an error; see `lostStates`.
    */
   stop({ timeoutMs = STOP_MS }: { timeoutMs?: number } = {}): Promise<void> {
@@ -94,15 +92,20 @@ export class Worker implements AsyncDisposable {
   }
 
   /**
-   * Waits for SIGTERM, SIGINT or a call of `stop`, and stops. It rejects as `stop` does, and also
-   * if states were lost, which ends the process with code 1 unless it is caught. A second signal
-   * has its usual effect.
+   * Waits for SIGTERM, SIGINT, a call of `stop` or a refusal, and stops. It rejects as `stop` does,
+   * and also if states were lost, which ends the process with code 1 unless it is caught. A second
+   * signal has its usual effect.
    */
   async runUntilSignal({ timeoutMs = STOP_MS }: { timeoutMs?: number } = {}): Promise<void> {
     check.duration("timeoutMs", timeoutMs);
-    const begin = () => this.#stopBegan.abort();
+    let signalled = false;
+    const begin = () => {
+      signalled = true;
+      this.#ending.notify();
+    };
+    const ends = () => signalled || !!(this.#leaving ?? this.#refusal);
     for (const signal of SIGNALS) process.on(signal, begin);
-    if (!this.#stopBegan.signal.aborted) await once(this.#stopBegan.signal, "abort");
+    while (!ends()) await this.#ending.until(ends, check.DAY_MS);
     for (const signal of SIGNALS) process.off(signal, begin);
     await this.stop({ timeoutMs });
     if (this.#lostStates.size) throw new ShardbusError("unknown_outcome", this.#describeLoss());
@@ -113,9 +116,10 @@ export class Worker implements AsyncDisposable {
   }
 
   async #leave(timeoutMs: number): Promise<void> {
-    this.#stopBegan.abort();
+    const refusal = this.#refusal;
     const hosts = [...this.#hosts.values()];
     this.#leaving = { timeoutMs, hosts };
+    this.#ending.notify();
     for (const host of hosts) host.leave(timeoutMs);
     let dialing = true;
     void this.#dialer.windDown(() => {
@@ -127,12 +131,20 @@ export class Worker implements AsyncDisposable {
     });
     try {
       await this.#whileProgressing(() => !dialing && !this.#hosts.size, hosts, timeoutMs);
+      if (refusal) throw refusal;
       this.#checkHandoff(hosts, timeoutMs);
     } finally {
       this.#calls.stop();
       this.#dialer.close();
       this.#calls.failQueued(new ClosedError());
     }
+  }
+
+  /** A node may accept a release, and refuse it once it has read the earlier ones. */
+  get #refusal(): ShardbusError | undefined {
+    const { refusal } = this.#dialer;
+    const isDefined = [...this.#types.values()].some(({ defined }) => defined);
+    return isDefined && refusal?.code === "config_mismatch" ? refusal : undefined;
   }
 
   get #hasUnsent(): boolean {

@@ -10,14 +10,14 @@ import {
   baseKindOf, essentialKeyOf, type Fields, hiddenKeyOf, type Kind, kindOf, UUID,
 } from "./kinds.js";
 import { INT32_MIN, Output, WIDE_SIZE } from "./output.js";
-import { declaredAs, fieldOf, Path } from "./path.js";
+import { declaredAs, fieldOf, Path, SHAPES } from "./path.js";
+import { noneOf, type Rules, staysUnset } from "./rules.js";
 import { ANY, type Form, formOf, type RecordForm, UNDECLARED } from "./shape.js";
 import { sign } from "./signature.js";
 import { TrackedMap } from "./tracked-map.js";
-import type { Rules } from "./values.js";
 
 const MAX_DEPTH = 90;
-const DECLARE = "declare it in stateShape or eventShape";
+const DECLARE = `declare it in ${SHAPES}`;
 const CONVERT = "convert it to plain data, for a state with save and load";
 const EXPOSE = "a getter or a hidden property is not stored, so make it an ordinary field of a "
   + "plain object, or use save and load";
@@ -39,7 +39,7 @@ const isNumeric = (value: unknown) => typeof value === "bigint"
   || typeof value === "number" && !Number.isNaN(value);
 const rank = (value: unknown) => isNumeric(value) ? 0 : typeof value === "string" ? 1 : 2;
 
-/** The order of lib/docs/values.md, "Operation ids". */
+/** The order of lib/docs/entities/values.md, "Operation ids". */
 function compare(a: Written, b: Written): number {
   if (rank(a.key) !== rank(b.key)) return rank(a.key) - rank(b.key);
   if (typeof a.key === "string") return Buffer.from(a.key).compare(Buffer.from(b.key as string));
@@ -137,7 +137,8 @@ export class Writer {
     const output = this.#output;
     if (declared.kind === "optional") {
       if (value !== null && value !== undefined) return this.#write(value, declared.item);
-      if (value !== declared.none) this.#convert(value, `use ${declared.none}, as it is declared`);
+      const none = noneOf(declared, this.rules);
+      if (value !== none) this.#convert(value, `use ${none}, as it is declared`);
       return output.nil();
     }
     const kind = typeof value === "object" && value ? this.#inspect(value) : kindOf(value);
@@ -153,7 +154,7 @@ export class Writer {
       case "set": case "map": return this.#collection(value as Set<unknown>, kind, form);
       case "bytes": return output.binary(value as Uint8Array, false);
       case "buffer":
-        if ((value as Buffer).length >= WIDE_SIZE && form.kind !== kind) {
+        if (((value as Buffer).length >= WIDE_SIZE || this.rules.defined) && form.kind !== kind) {
           this.#convert(value, `it would come back as a Uint8Array, so ${DECLARE}`);
         }
         return output.binary(value as Buffer, this.#exact && form.kind !== kind);
@@ -231,7 +232,7 @@ export class Writer {
       throw this.#path.error(value, "stay within 64 bits, or use a string");
     }
     const wide = this.#exact && form.kind !== "bigint" && Number.isSafeInteger(Number(value));
-    if (wide && value < INT32_MIN) {
+    if (wide && (value < INT32_MIN || this.rules.defined)) {
       this.#convert(value, `it would come back as a number, so ${DECLARE}`);
     }
     this.#output.integer(value, wide);
@@ -256,7 +257,8 @@ export class Writer {
     let names = Object.keys(value);
     if (names.some((name) => value[name] === undefined)) {
       names = names.filter((name) => value[name] !== undefined
-        || strict && (this.#exact || record?.fields.has(name)));
+        || strict && (this.#exact || record?.fields.has(name))
+          && !staysUnset(record?.fields.get(name), this.rules));
     }
     if (this.#sortedSets) names.sort();
     this.#output.map(names.length, this.#exact && this.#marksBare(value, names.length, record));
@@ -266,7 +268,8 @@ export class Writer {
       if (name === "__proto__") throw this.#path.error(value[name], "use a Map for this key", name);
       const item = value[name];
       let field = record?.fields.get(name) ?? rest;
-      const wide = this.#exact && isAlwaysWide(item) && Buffer.byteLength(name) < 0x100
+      const wide = this.#exact && !this.rules.defined && isAlwaysWide(item)
+        && Buffer.byteLength(name) < 0x100
         && (strict ? field === UNDECLARED || field === ANY : field.kind !== kindOf(item));
       if (wide) field = formOf(item);
       this.#text(name, wide);
@@ -279,7 +282,7 @@ export class Writer {
   #marksBare(value: Fields, size: number, form?: RecordForm): boolean {
     const bare = !Object.getPrototypeOf(value);
     if (bare === !!form?.bare) return false;
-    const signable = size > 0 || this.#path.keys.length > 0;
+    const signable = !this.rules.defined && (size > 0 || this.#path.keys.length > 0);
     if (bare ? size >= WIDE_SIZE || !signable : this.rules.strict) {
       this.#convert(value, "it would come back with another prototype, so use a Map");
     }
@@ -299,7 +302,8 @@ export class Writer {
     }
     if (names.length === form.fields.size) return;
     for (const [name, field] of form.fields) {
-      if (Object.hasOwn(value, name) || field.kind === "optional" && !this.#exact) continue;
+      const mayLack = field.kind === "optional" && !this.#exact || staysUnset(field, this.rules);
+      if (mayLack || Object.hasOwn(value, name)) continue;
       throw this.#path.error(undefined, "a missing field would come back with its default, so "
         + "set it; with shape.optional it may be set to undefined", name);
     }

@@ -9,6 +9,7 @@ export interface Reading {
   action: "watch" | "next" | "close" | "abort" | "query" | "ids"; tallies?: string; views?: boolean;
   name?: string; type: string; id?: string; method: string; count: number;
   where?: Comparison[]; order_by?: string; descending?: boolean; page_size?: number;
+  limit?: number;
 }
 
 const summary = (total: number) => ({ total, at: new Date(total * 1000) });
@@ -65,12 +66,13 @@ export const readActions = {
   },
   abort: ({ name }: Reading) => groups.get(name)!.controller.abort(),
   async query(command: Reading, client: Client) {
-    const list = command.where?.map(([field, operator, value]): Comparison =>
-      [field, operator, field === "at" ? summary(value as number).at : value]);
+    const list = command.where?.map(([field, operator, value]) =>
+      [field, operator, field === "at" ? summary(value as number).at : value] as Comparison);
     const where = list?.every(([, operator]) => operator === "=")
-      ? Object.fromEntries(list.map(([field, , value]) => [field, value])) : list;
+      ? Object.fromEntries(list.map(([field, , value]) => [field, value as number])) : list;
     const items = [];
     for await (const { id, view } of client.query(tally(command.type), { where, timeoutMs: 60_000,
+      limit: command.limit,
       orderBy: command.order_by, descending: command.descending, pageSize: command.page_size })) {
       if (items.push([id, itemOf(view)]) === command.count) break;
     }

@@ -12,7 +12,7 @@ import { Router } from "zeromq";
 const [ASK, REPLY, ERROR, HELLO, WELCOME, INVOKE, ACTIVATE, COMPLETED, ABORT] =
   [2, 3, 4, 10, 11, 74, 75, 78, 82];
 const [DONE, FAILED, SKIPPED, EXPIRED, REFUSED] = [0, 1, 2, 4, 5];
-const [OVERLOADED, TIMEOUT, HOUR_MS] = [6, 1, 3_600_000];
+const [OVERLOADED, TIMEOUT, EXPIRED_ERROR, HOUR_MS] = [6, 1, 22, 3_600_000];
 const OLD = ["lifecycle", "transfer", "durable", "calls", "workers"];
 const QUIET = { timeoutMs: 30_000, warn: () => undefined };
 
@@ -245,6 +245,15 @@ await test("a call with less time than advised ends, and keeps an earlier doubt"
   await answer(REPLY, encode(true)); // the nodes deduplicate
   await answer(ERROR, OVERLOADED, "busy", HOUR_MS);
   await doubted;
+});
+
+await test("a retry that expires after a refusal reports the overload", async (t) => {
+  const { entity, answer } = await calling(t);
+  const refused = assert.rejects(entity.ask("get", 0, { ...QUIET, retry: { maxAttempts: 2 } }),
+    { code: "overloaded", retryAfterMs: 1 });
+  await answer(ERROR, OVERLOADED, "busy", 1);
+  await answer(ERROR, EXPIRED_ERROR, "late");
+  await refused;
 });
 
 await test("retries and watches pause for the advised time", async (t) => {

@@ -28,6 +28,13 @@ await test("the example of the guide", async () => {
   assert.deepEqual(await vase.ask("now"), await cluster.now());
 });
 
+await test("the clock starts where the test says", async () => {
+  const startAt = new Date("2020-02-29T23:59:59Z");
+  await using cluster = await Cluster.start([auction], { startAt });
+  assert.deepEqual(await cluster.entity(auction, "vase").ask("now"), startAt);
+  await assert.rejects(Cluster.start([auction], { startAt: new Date(NaN) }), /startAt/);
+});
+
 await test("failures are visible, and a stuck handler holds up nothing", async () => {
   const thrown: unknown[] = [];
   await using cluster = await Cluster.start([auction],
