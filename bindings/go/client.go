@@ -1,8 +1,8 @@
 // Package shardbus calls and hosts the entities of a shardbus cluster.
 //
-// Connect returns a Client, and StartWorker a Worker that runs entity types for a node. Both are
-// safe for concurrent use and reconnect by themselves. Payloads, states and events are MessagePack;
-// struct fields are named by their `msgpack` tag, else by their `json` tag, else as in Go.
+// Connect returns a Client, and StartWorker a Worker that runs types from Define. Both are safe for
+// concurrent use and reconnect by themselves. Payloads, states and events are MessagePack; struct
+// fields are named by their `msgpack` tag, else by their `json` tag, else as in Go.
 package shardbus
 
 import (
@@ -37,7 +37,7 @@ type Config struct {
 	Logf func(format string, args ...any)
 	// PortableValues sends and stores sets, decimals, UUIDs and types with MarshalText as the other
 	// languages do, which Go programs built with 0.2.0 may not read. The tag option "portable" does
-	// so for one field. Both forms are always accepted.
+	// so for one field, and Define for one type. Both forms are always accepted.
 	PortableValues bool
 	// MaxPause is how long a worker's process may stand still before the node ends its session, up
 	// to a day. A worker that hangs keeps its entities for as long. The default is four of the
@@ -83,7 +83,7 @@ func start(ctx context.Context, config Config, hosted catalog) (*peer, *Error) {
 	}
 	config.Logf = config.logger()
 	p := &peer{config: config, hosted: hosted, asks: map[uint64]*message{},
-		slots: runtime.GOMAXPROCS(0)}
+		slots: runtime.GOMAXPROCS(0), mismatches: make(chan *Error, 1)}
 	d, err := newDriver(p)
 	if err != nil {
 		return nil, err
@@ -120,7 +120,9 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	}
 	hello["addresses"] = len(d.addresses)
 	p.hosted.announce(hello, config, len(d.addresses), p.slots)
-	d.hello = control(kindHello, hello)
+	if d.hello, err = p.hosted.packHello(hello); err != nil {
+		return nil, err
+	}
 	hello["types"], hello["behaviours"] = []any{}, map[string]any{}
 	d.lastHello = control(kindHello, hello)
 	if d.keys, err = loadKeyring(config.ClientKey, config.ServerKey); err != nil {

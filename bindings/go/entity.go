@@ -156,7 +156,7 @@ func (t *turn) change(action string, needs int, apply func() error) (err error) 
 
 func (t *turn) effect(what int, timer Timer) error {
 	return t.change("change a timer or passivate", 0, func() error {
-		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues, maxDelay)
+		fields, err := timer.fields(what, t.owner.kind, maxDelay)
 		if err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func (t *turn) remind(what int, timer Timer) error {
 		if t.owner.session.welcome.calls {
 			longest = maxReminderDelay
 		}
-		fields, err := timer.fields(what, t.owner.kind, t.peer.config.PortableValues, longest)
+		fields, err := timer.fields(what, t.owner.kind, longest)
 		if err != nil {
 			return err
 		}
@@ -188,7 +188,7 @@ func (t *turn) remind(what int, timer Timer) error {
 	})
 }
 
-func (t Timer) fields(what int, k *kind, portable bool, longest time.Duration) ([]any, *Error) {
+func (t Timer) fields(what int, k *kind, longest time.Duration) ([]any, *Error) {
 	if err := checkText("the timer's name", t.Name, 0, maxMethod); err != nil {
 		return nil, err
 	}
@@ -209,7 +209,7 @@ func (t Timer) fields(what int, k *kind, portable bool, longest time.Duration) (
 		return nil, fail(ErrInvalidArgument, "timer %q calls %q, which is no method of %s",
 			t.Name, t.Method, k.name)
 	}
-	m, err := newMessage(k.name, "", t.Method, t.Payload, portable)
+	m, err := newMessage(k.name, "", t.Method, t.Payload, k.saving.portable)
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,13 @@
 package shardbus
 
+// Stored data keeps these details in forms that other languages read like any other:
+//
+//   - Map 32 for the outermost struct: no empty field was omitted, so a missing field is new.
+//   - Str 32 for the key of a field: it holds the map, slice or pointer that New gave it.
+//   - An empty array 16, map 16 or bin 16: a nil slice or map.
+//   - A timestamp that is wider than needed: UTC instead of Local.
+//   - The width of an integer in an `any`: its type. Int 32 is int from -32,768 up.
+
 import (
 	"encoding/hex"
 	"math/big"

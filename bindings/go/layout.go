@@ -21,6 +21,7 @@ type field struct {
 
 	omitEmpty, intern, portable bool
 	behindPointer               bool
+	inlined                     bool // it is an embedded struct whose fields have their own keys
 	notInJSON                   bool // it is tagged `json:"-"`
 
 	cached *atomic.Pointer[shape] // filled on first use, because a type may contain itself
@@ -151,7 +152,7 @@ func (l *layout) inline(outer *field, forced bool) bool {
 	for _, f := range inner.hidden {
 		l.hidden = append(l.hidden, promote(*f))
 	}
-	if isPointer {
+	if outer.inlined = true; isPointer {
 		l.pointers = append(l.pointers, outer)
 	}
 	for _, f := range inner.pointers {

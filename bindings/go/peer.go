@@ -21,10 +21,12 @@ type peer struct {
 
 	mu              sync.Mutex
 	changed         chan struct{}
-	session         *session   // the latest one that was open
-	sessions        []*session // all that have not ended, from their HELLO on
-	problem         *Error     // why there is no open one
-	refused         bool       // by every address, permanently
+	session         *session    // the latest one that was open
+	sessions        []*session  // all that have not ended, from their HELLO on
+	problem         *Error      // why there is no open one
+	refused         bool        // by every address, permanently
+	mismatch        *Error      // why its defined types are refused, until a node accepts them
+	mismatches      chan *Error // has that error once, for RunUntilSignal
 	leaving, closed bool
 	farewell        []byte // the empty OFFER of a worker that is leaving
 	loss            *Error // the first one during its stop
@@ -92,6 +94,7 @@ func (p *peer) sessionOpened(s *session) {
 		s.send(p.farewell)
 	}
 	p.session, p.problem, p.refused = s, nil, false
+	p.setMismatch(nil)
 	p.drain()
 }
 
@@ -109,6 +112,7 @@ func (p *peer) sessionEnded(s *session) {
 	reason := s.ended.err
 	if s.phase == serving {
 		p.problem = reason
+		p.noteRefusal(reason)
 	}
 	unknown := fail(ErrUnknownOutcome, "the session ended: %v", reason)
 	for correlation, ask := range p.asks {
@@ -135,8 +139,28 @@ func (p *peer) cannotConnect(problem *Error, refused bool) {
 	if p.session != nil && !p.closed && problem.Code != p.problem.Code {
 		p.logf("shardbus: still reconnecting: %v", problem)
 	}
-	p.problem, p.refused = problem, refused
+	if p.problem, p.refused = problem, refused; refused {
+		p.noteRefusal(problem)
+	}
 	p.notify()
+}
+
+// noteRefusal keeps what StartWorker would have returned, had the node known it by then. A worker
+// without a defined type only goes on trying, as its program expects.
+func (p *peer) noteRefusal(reason *Error) {
+	if reason.Code == ErrConfigMismatch && p.hosted.hasDefined() {
+		p.setMismatch(reason)
+	}
+}
+
+func (p *peer) setMismatch(reason *Error) {
+	select {
+	case <-p.mismatches:
+	default:
+	}
+	if p.mismatch = reason; reason != nil {
+		p.mismatches <- reason
+	}
 }
 
 // submit needs the mutex.

@@ -9,8 +9,8 @@ import (
 // Comparison is a condition on one field of a view.
 type Comparison struct {
 	Field    string // "a.b" is a nested field
-	Operator string // one of = != < <= > >=
-	Value    any    // a scalar, such as a number, string or time
+	Operator string // one of = != < <= > >= in contains starts_with
+	Value    any    // a scalar, such as a number, string or time; for "in", a slice of them
 }
 
 // QueryOptions selects and sorts views. The zero value gives all of them.
@@ -19,6 +19,7 @@ type QueryOptions struct {
 	OrderBy    string       // a field
 	Descending bool
 	PageSize   int // the most rows that are fetched at once, up to 1000; 0: the node's choice
+	Limit      int // the most rows in all; 0: no limit
 }
 
 // Row is the view of one entity.
@@ -42,7 +43,8 @@ func Query[V any](ctx context.Context, c *Client, typeName string,
 	if options.PageSize != 0 {
 		request["limit"] = options.PageSize
 	}
-	pages := &pager[Row[msgpack.RawMessage]]{peer: c.peer, method: "query", request: request}
+	pages := &pager[Row[msgpack.RawMessage]]{peer: c.peer, method: "query", request: request,
+		limit: options.Limit}
 	return iterate(ctx, func(ctx context.Context, row *Row[V]) (bool, *Error) {
 		var raw Row[msgpack.RawMessage]
 		if found, err := pages.next(ctx, &raw); !found {
@@ -71,6 +73,7 @@ type pager[T any] struct {
 	request map[string]any
 	items   []T
 	last    bool
+	limit   int // of the items that are still to be fetched; 0: none
 }
 
 type page[T any] struct {
@@ -93,6 +96,11 @@ func (p *pager[T]) next(ctx context.Context, item *T) (bool, *Error) {
 }
 
 func (p *pager[T]) fetch(ctx context.Context) *Error {
+	const largestPage = 1000
+	if size, given := p.request["limit"].(int); p.limit != 0 && p.limit < largestPage &&
+		(!given || p.limit < size) {
+		p.request["limit"] = p.limit
+	}
 	m, err := newMessage("$node", "", p.method, p.request, true) // portable, as views are
 	if err != nil {
 		return err
@@ -108,5 +116,9 @@ func (p *pager[T]) fetch(ctx context.Context) *Error {
 	}
 	p.items, p.last = append(fetched.Rows, fetched.IDs...), fetched.Next == nil
 	p.request["after"] = fetched.Next
+	if p.limit != 0 {
+		p.limit -= len(p.items)
+		p.last = p.last || p.limit <= 0
+	}
 	return err
 }

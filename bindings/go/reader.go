@@ -68,7 +68,7 @@ func (r *reader) untagged(v reflect.Value, s *shape) error {
 		return err
 	case found == formNil:
 		// A Marshal method may write nil for its zero value.
-		if setZero(v); r.exact && !isNil(v) && (s.trusted || !s.hasMethods()) {
+		if setZero(v); (r.exact || r.checked) && !isNil(v) && (s.trusted || !s.hasMethods()) {
 			return r.misfit(found, s)
 		}
 		return r.decoder.DecodeNil()

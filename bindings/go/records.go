@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
@@ -176,7 +177,7 @@ func (r *reader) record(v reflect.Value, s *shape, found form, size int) error {
 			return err
 		}
 		f := keys[string(key)]
-		if f == nil {
+		if f == nil || r.checked && f.inlined {
 			err = r.unknownKey(key, s)
 		} else if err = r.field(v, f); ambiguous {
 			seen = append(seen, f)
@@ -199,7 +200,8 @@ func (r *reader) field(v reflect.Value, f *field) error {
 	if found == formNil && f.omission() != nil { // it only holds a place in an array
 		return r.decoder.DecodeNil()
 	}
-	if found == formNil && f.behindPointer && r.mayOmit { // how 0.2.0 wrote a nil embedded pointer
+	// This is how a nil embedded pointer is sent, and how 0.2.0 stored it.
+	if found == formNil && f.behindPointer && (r.mayOmit || r.checked) {
 		setZero(f.in(v, true))
 		return r.decoder.DecodeNil()
 	}
@@ -216,6 +218,9 @@ func (r *reader) field(v reflect.Value, f *field) error {
 
 func (r *reader) unknownKey(key []byte, s *shape) error {
 	isName := string(key) == typeKey
+	if r.checked && !isName {
+		return fmt.Errorf("there is no parameter %.100q; send only %.300s", key, sentKeysText(s))
+	}
 	if r.allKeys && !isName && (r.strict || !bytes.HasPrefix(key, []byte("$"))) {
 		return fmt.Errorf("%.100s has no field for the stored key %.100q; add one, or raise "+
 			"Version and drop the key in an Upgrade", s, key)
@@ -232,6 +237,14 @@ func (r *reader) unknownKey(key []byte, s *shape) error {
 		return r.misfit(fmt.Sprintf("a %.100q", name), s)
 	}
 	return nil
+}
+
+func sentKeysText(s *shape) string {
+	keys := make([]string, len(s.sent))
+	for i, f := range s.sent {
+		keys[i] = f.key
+	}
+	return "{" + strings.Join(keys, ", ") + "}"
 }
 
 // emptyOmitted removes the initial values of the fields that may be missing because they were

@@ -137,7 +137,8 @@ func (r Ref) message(ctx context.Context, method string, payload any) (*message,
 		return nil, fail(ErrInvalidArgument, "the operation id has %d bytes; use at most %d",
 			len(r.operation), maxOperation)
 	}
-	m, err := newMessage(r.typeName, r.id, method, payload, r.peer.config.PortableValues)
+	portable := r.peer.config.PortableValues || r.turn != nil && r.turn.owner.kind.defined
+	m, err := newMessage(r.typeName, r.id, method, payload, portable)
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,7 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 	deadline, _ := ctx.Deadline()
 	slot, hasSlot := m.ensureOperation(deadline.Sub(began))
 	var uncertain *Error // of an attempt that may have taken effect
+	var overload *Error
 	for attempts, backoff := 1, least(r.Backoff, r.MaxBackoff); ; attempts++ {
 		if m.repeat = uncertain != nil; m.repeat {
 			m.setHeader("$repeat", true)
@@ -46,6 +47,12 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 		if again && !sleep(ctx, pause) {
 			own := *err
 			again, err = false, own.because(ctx.Err())
+		}
+		if err.Code == ErrOverloaded {
+			overload = err
+		} else if !again && err.Code == ErrExpired && overload != nil {
+			own := *overload // waiting for it used up the time, and it says when to try again
+			err = own.because(context.DeadlineExceeded)
 		}
 		switch {
 		case !again && uncertain != nil && !err.Code.MayHaveHappened():

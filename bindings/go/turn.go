@@ -413,7 +413,7 @@ func (t *turn) call(call incoming) (result answer, ran bool, failure error) {
 }
 
 func (t *turn) encodeReply(reply any) ([]byte, error) {
-	data, err := encode(reply, t.peer.config.PortableValues)
+	data, err := encode(reply, t.owner.kind.saving.portable)
 	if limit := t.owner.session.welcome.payload; err == nil && len(data) > limit {
 		err = fmt.Errorf("the handler ran, but its reply of %d bytes exceeds the limit of %d "+
 			"bytes; return less data per ask", len(data), limit)

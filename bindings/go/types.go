@@ -44,8 +44,8 @@ func (r Reason) String() string {
 // variable of its choice, and returns the current form.
 type Upgrade func(version int, decode func(old any) error) (any, error)
 
-// Type describes an entity type whose state is an S. Only Name is required. Add methods with Handle
-// and HandleRead; changes after StartWorker have no effect.
+// Type describes an entity type whose state is an S. Get one from Define; a literal has none of its
+// defaults. Add methods with Handle and HandleRead. Changes after StartWorker have no effect.
 //
 // All of S is saved, so its fields must be exported or tagged `msgpack:"-"`.
 type Type[S any] struct {
@@ -63,12 +63,15 @@ type Type[S any] struct {
 	// OnDeadLetter is a handler that runs when a tell or reminder of a durable entity is given up.
 	OnDeadLetter func(ctx context.Context, e *Entity[S], letter DeadLetter) error
 
-	IdleTimeout      time.Duration // passivate an entity after this long without messages; 0: never
-	MaxActive        int           // entities per node; 0: no limit
-	MailboxMessages  int           // queue length at which senders are slowed; default 1000
-	RestartOnFailure bool          // drop an entity whose handler failed; durable ones always are
-	Remember         bool          // reactivate entities after a move or restart; needs a store
-	Singletons       []string      // ids that are always active
+	// IdleTimeout passivates an entity after this long without messages. After Define, 0 is the
+	// default and a negative value means never. In a literal, 0 means never.
+	IdleTimeout time.Duration
+
+	MaxActive        int      // entities per node; 0: no limit
+	MailboxMessages  int      // queue length at which senders are slowed; default 1000
+	RestartOnFailure bool     // drop an entity whose handler failed; durable ones always are
+	Remember         bool     // reactivate entities after a move or restart; needs a store
+	Singletons       []string // ids that are always active
 
 	MaxConcurrency int      // handlers that run at once on a node; 0: no limit
 	Cancellable    []string // methods whose context is cancelled when their caller cancels
@@ -91,12 +94,14 @@ type Type[S any] struct {
 	// otherwise converted or left out with a warning, such as a struct in an `any`.
 	StrictState bool
 	// View returns the small struct or map that Query finds for a durable entity, or nil for none.
-	// It is committed with each change, and must change nothing itself.
+	// It replaces one from the function View, whose type the node also learns.
 	View func(state *S) any
 
 	handlers       map[string]handler
 	events         *eventCodec
 	replacedEvents reflect.Type
+	typedView      viewer[S]
+	defined        bool
 }
 
 // Hosted is a *Type of any state.
@@ -114,13 +119,14 @@ func Handle[S, P, R any](t *Type[S], method string,
 	if t.handlers == nil {
 		t.handlers = map[string]handler{}
 	}
-	t.handlers[method] = handler{run: func(ctx context.Context, turn *turn, data []byte) (any, error) {
+	run := func(ctx context.Context, turn *turn, data []byte) (any, error) {
 		var payload P
-		if err := decodePayload(data, &payload); err != nil {
+		if err := decodeParameters(data, &payload, turn.owner.kind.defined); err != nil {
 			return nil, undecodable{err}
 		}
 		return handle(ctx, entityOf[S](turn), payload)
-	}}
+	}
+	t.handlers[method] = handler{run: run, payload: typeOf[P](), reply: typeOf[R]()}
 }
 
 // HandleRead is Handle for a method that changes nothing. No state is saved after it, and such
@@ -128,13 +134,19 @@ func Handle[S, P, R any](t *Type[S], method string,
 func HandleRead[S, P, R any](t *Type[S], method string,
 	handle func(ctx context.Context, e *Entity[S], payload P) (R, error)) {
 	Handle(t, method, handle)
-	t.handlers[method] = handler{run: t.handlers[method].run, readOnly: true}
+	added := t.handlers[method]
+	added.readOnly = true
+	t.handlers[method] = added
 }
 
 // Apply sets the function that changes the state for an event, in Entity.Emit and at recovery.
 // It must be deterministic, which the worker checks by applying some events to a copy as well.
-// For several kinds of events, make E an interface: see Variant.
+// For several kinds of events, make E an interface: see Variant. After Define, the first call
+// also sets PersistEvents.
 func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
+	if t.defined && t.events == nil && t.Persistence == PersistState {
+		t.Persistence = PersistEvents
+	}
 	if t.events != nil && t.events.declared != typeOf[E]() {
 		t.replacedEvents = t.events.declared
 	}
@@ -156,6 +168,24 @@ func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	}
 }
 
+// View sets the function whose result Query finds for a durable entity: a small struct or map, or
+// nil for none. The result is committed with each change. The function must change nothing itself.
+func View[S, V any](t *Type[S], view func(state *S) V) {
+	t.typedView = viewer[S]{func(state *S) any { return view(state) }, typeOf[V]()}
+}
+
+type viewer[S any] struct {
+	of       func(state *S) any // nil if the type has no view
+	declared reflect.Type
+}
+
+func (t *Type[S]) viewer() viewer[S] {
+	if t.View != nil {
+		return viewer[S]{of: t.View}
+	}
+	return t.typedView
+}
+
 // undecodable is the error of a payload for which the handler was not called.
 type undecodable struct{ error }
 
@@ -165,6 +195,9 @@ type handler struct {
 	cancellable bool
 	calls       *atomic.Uint64 // counted for the sample
 	pace        *pace
+
+	payload, reply reflect.Type // nil if they are not declared
+	coalesces      bool
 }
 
 type eventCodec struct {
@@ -184,9 +217,10 @@ type kind struct {
 	persistence                    Persistence
 	restarts, needsStore, limited  bool
 	needsWorkers, stateless        bool
+	defined                        bool
 	hosted                         []any
 	saving, loading                rules
-	behaviour                      map[string]any
+	behaviour, description         map[string]any
 	handlers                       map[string]handler
 	events                         *eventCodec
 	upgradeState, upgradeEvent     Upgrade
@@ -195,6 +229,7 @@ type kind struct {
 	onActivate, onDeactivate       func(context.Context, *turn) error
 
 	stateType      reflect.Type
+	viewType       reflect.Type // nil if it is not declared
 	traits         traits
 	hasNew         bool
 	otherPace      pace        // of hooks, and of methods that Handle has not added
@@ -224,7 +259,7 @@ func listed(names []string, name string) bool {
 func (t *Type[S]) compile(config Config) (*kind, *Error) {
 	own := *t
 	notes, saving := &notices{typeName: t.Name, logf: config.logger()}, storing
-	if saving.portable = config.PortableValues; !t.StrictState {
+	if saving.portable = config.PortableValues || t.defined; !t.StrictState {
 		saving.lenient = notes
 	}
 	if err := t.validate(t.checkStorable(saving.lenient)); err != nil {
@@ -237,11 +272,11 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
 		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0,
 		stateless: typeOf[S]().Size() == 0, stateType: typeOf[S](),
-		traits: traitsOf(typeOf[S]()), hasNew: t.New != nil}
+		traits: traitsOf(typeOf[S]()), hasNew: t.New != nil, defined: t.defined}
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
 		handler.cancellable, handler.calls = listed(t.Cancellable, name), new(atomic.Uint64)
-		handler.pace = new(pace)
+		handler.pace, handler.coalesces = new(pace), listed(t.Coalesce, name)
 		k.handlers[name] = handler
 	}
 	if err := t.declare(k); err != nil {
@@ -254,9 +289,9 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 		}
 		return &state
 	}
-	if own.View != nil {
-		k.view = func(state any) any { return own.View(state.(*S)) }
-		k.behaviour["view"] = true
+	if view := t.viewer(); view.of != nil {
+		k.view = func(state any) any { return view.of(state.(*S)) }
+		k.behaviour["view"], k.viewType = true, view.declared
 	}
 	if own.OnActivate != nil {
 		k.onActivate = func(ctx context.Context, turn *turn) error {
@@ -269,6 +304,7 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 			return own.OnDeactivate(ctx, entityOf[S](turn), turn.reason)
 		}
 	}
+	k.describe()
 	return k, nil
 }
 
@@ -315,7 +351,7 @@ func (t *Type[S]) validate(problem error) *Error {
 		text = "names that start with $ are reserved"
 	case t.Shards < 0 || t.Shards > 65536:
 		text = fmt.Sprintf("Shards is %d; use 1 to 65536", t.Shards)
-	case t.IdleTimeout < 0 || t.MaxActive < 0 || t.MailboxMessages < 0 || t.Version < 0:
+	case t.idleTimeout() < 0 || t.MaxActive < 0 || t.MailboxMessages < 0 || t.Version < 0:
 		text = "IdleTimeout, MaxActive, MailboxMessages and Version must not be negative"
 	case t.MaxConcurrency < 0 || t.MaxConcurrency > 1_000_000:
 		text = fmt.Sprintf("MaxConcurrency is %d; use 0 to 1000000", t.MaxConcurrency)
@@ -323,7 +359,7 @@ func (t *Type[S]) validate(problem error) *Error {
 		text = fmt.Sprintf("Persistence is %d; use one of the Persist constants", t.Persistence)
 	case t.Persistence == PersistEvents && t.events == nil:
 		text = "PersistEvents needs a function for its events; call Apply"
-	case t.Persistence == PersistNone && t.View != nil:
+	case t.Persistence == PersistNone && t.viewer().of != nil:
 		text = "View needs a durable type; set Persistence"
 	default:
 		return nil
@@ -341,7 +377,7 @@ func (t *Type[S]) behaviour() map[string]any {
 	for _, id := range t.Singletons {
 		singletons = append(singletons, []byte(id))
 	}
-	keys := map[string]any{"idle_timeout_ms": millis(t.IdleTimeout), "max_active": t.MaxActive,
+	keys := map[string]any{"idle_timeout_ms": millis(t.idleTimeout()), "max_active": t.MaxActive,
 		"mailbox_messages": orDefault(t.MailboxMessages, 1000), "remember": t.Remember,
 		"singletons": singletons, "methods": reads, "persistence": int(t.Persistence),
 		"max_concurrency": t.MaxConcurrency}

@@ -22,6 +22,7 @@ type rules struct {
 	allKeys  bool // a key without a field is refused, since the next save would drop it for good
 	strict   bool // Type.StrictState
 	upgraded bool // the data is the result of an Upgrade
+	checked  bool // it is a payload for a defined type, so nil and unknown keys are not ignored
 
 	lenient      *notices        // allows conversions when writing, and gets their warnings
 	backPointers map[*field]bool // written as zero
@@ -87,6 +88,24 @@ func decodePayload[T any](data []byte, target *T) error {
 		return nil
 	}
 	return decode(data, target)
+}
+
+// decodeParameters is decodePayload for a handler. If it checks, it also refuses all that the
+// description of the method does not list.
+func decodeParameters[T any](data []byte, target *T, checks bool) error {
+	if !checks {
+		return decodePayload(data, target)
+	}
+	if len(data) == 0 || data[0] == msgpcode.Nil {
+		if s := shapeOf(typeOf[T]()); s.isRecord() && !s.asArray || needsValue(s.Type) {
+			return decodePayload(data, target)
+		}
+		data = []byte{msgpcode.Nil}
+	}
+	if formOf(data[0]) != formBytes && quickScalar(data, target) {
+		return nil
+	}
+	return rules{checked: true, strict: true}.decode(data, target)
 }
 
 // needsValue is true for the types that would turn nil into 0, false or "".

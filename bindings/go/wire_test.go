@@ -85,7 +85,7 @@ func TestOutputEqualsVectors(t *testing.T) {
 	tell.setHeader("op", "u-1")
 	valid["tell: headers"][2] = 1 // the greeted flag
 	timer, _ := Timer{"expiry", time.Second, 2 * time.Second, "expire", nil}.fields(effectSet,
-		&kind{name: "cart", handlers: map[string]handler{"expire": {}}}, false, maxDelay)
+		&kind{name: "cart", handlers: map[string]handler{"expire": {}}}, maxDelay)
 	for name, got := range map[string][]byte{
 		"tell: headers":    tell.pack(newSession(nil, "", nil), 0),
 		"reply: to a port": answer{payload: []byte{0xc0}}.pack(nil, pack(3238988543385071, 17)),

@@ -21,6 +21,8 @@ type Worker struct {
 }
 
 // StartWorker waits until a node has accepted the types. Errors and ctx are as for Connect.
+// ErrConfigMismatch names what keeps a type from being deployed. A node that has just started may
+// find that out only afterwards; it is then logged, and returned by RunUntilSignal and Stop.
 func StartWorker(ctx context.Context, config Config, types ...Hosted) (*Worker, error) {
 	if len(types) == 0 {
 		return nil, fail(ErrInvalidArgument, "a worker needs at least one type")
@@ -28,16 +30,9 @@ func StartWorker(ctx context.Context, config Config, types ...Hosted) (*Worker, 
 	if config.MaxPause < 0 || config.MaxPause > day {
 		return nil, fail(ErrInvalidArgument, "MaxPause is %v; use 0 to 24h", config.MaxPause)
 	}
-	hosted := catalog{}
-	for _, t := range types {
-		k, err := t.compile(config)
-		if err != nil {
-			return nil, err
-		}
-		if first := hosted[k.name]; first != nil && first.source != k.source {
-			return nil, fail(ErrInvalidArgument, "two types are named %s; rename one", k.name)
-		}
-		hosted[k.name] = k
+	hosted, err := newCatalog(config, types)
+	if err != nil {
+		return nil, err
 	}
 	p, err := start(ctx, config, hosted)
 	if err != nil {
@@ -70,9 +65,17 @@ func (w *Worker) Stop(ctx context.Context) error {
 	}
 	if err = w.peer.close(err); lost != nil {
 		err = lost
+	} else if refusal := w.mismatch(); err == nil && refusal != nil {
+		err = refusal
 	}
 	w.once.Do(func() { w.result = err; close(w.stopped) })
 	return err
+}
+
+func (w *Worker) mismatch() *Error {
+	w.peer.mu.Lock()
+	defer w.peer.mu.Unlock()
+	return w.peer.mismatch
 }
 
 // LostStates says, after Stop, how many in-memory states were lost with their last host, by type.
@@ -90,14 +93,17 @@ func (w *Worker) LostStates() map[string]int {
 // RunUntilSignal waits for SIGTERM, SIGINT or the end of ctx, and then stops the worker within the
 // timeout. It also returns after another goroutine's Stop. The error is that of Stop, or else
 // ErrUnknownOutcome if states were lost; pass it to log.Fatal, so that the exit code is not 0.
-// A second signal has its usual effect.
+// A second signal has its usual effect. If the nodes refuse a worker that has a type from Define,
+// it stops at once and returns their ErrConfigMismatch.
 func (w *Worker) RunUntilSignal(ctx context.Context, timeout time.Duration) error {
 	if timeout <= 0 {
 		return fail(ErrInvalidArgument, "the timeout is %v; allow time for the handoff", timeout)
 	}
 	signalled := make(chan os.Signal, 1)
 	signals.Notify(signalled, syscall.SIGTERM, os.Interrupt)
+	var refusal *Error
 	select {
+	case refusal = <-w.peer.mismatches:
 	case <-signalled:
 	case <-ctx.Done():
 	case <-w.stopped:
@@ -106,6 +112,9 @@ func (w *Worker) RunUntilSignal(ctx context.Context, timeout time.Duration) erro
 	stopping, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_ = w.Stop(stopping) // only the first one knows what happened
+	if refusal != nil {
+		return refusal
+	}
 	if lost := lostStates(w.LostStates()); w.result == nil && len(lost) > 0 {
 		return fail(ErrUnknownOutcome, "%s", lost.describe())
 	}
@@ -216,37 +225,4 @@ func newAskSlots(w welcome) (slots []chan struct{}) {
 		slots = append(slots, make(chan struct{}, (credit+divisor-1)/divisor))
 	}
 	return slots
-}
-
-// catalog has a worker's types by name. It is nil in a client.
-type catalog map[string]*kind
-
-func (c catalog) announce(hello map[string]any, config Config, addresses, slots int) {
-	if c == nil {
-		return
-	}
-	types, behaviours := []any{}, map[string]any{}
-	features := []string{"lifecycle", "durable", "transfer", "pressure", "calls", "workers", "clock",
-		"slots", "close", "enqueue", "drop"}
-	for name, k := range c {
-		types, behaviours[name] = append(types, k.hosted), k.behaviour
-		if k.view != nil && !listed(features, "views") {
-			features = append(features, "views")
-		}
-	}
-	hello["role"], hello["types"], hello["behaviours"] = "worker", types, behaviours
-	hello["credit"] = []uint64{workerWindow.envelopes, workerWindow.bytes}
-	hello["features"] = features
-	hello["process"] = describeProcess(config, addresses, slots)
-}
-
-func (c catalog) check(w welcome, config Config) *Error {
-	for name, k := range c {
-		if !w.lifecycle || k.needsStore && !w.durable || k.limited && !w.calls ||
-			(k.needsWorkers || config.MaxPause > 0) && !w.workers || k.view != nil && !w.views {
-			return fail(ErrConfigMismatch, "node %s is too old to run type %s; upgrade it",
-				w.node, name)
-		}
-	}
-	return nil
 }

@@ -29,7 +29,7 @@ func main() {
 	defer cancel()
 	config := shardbus.Config{Addresses: os.Args[1:]}
 
-	wallets := &shardbus.Type[Wallet]{Name: "wallet", Persistence: shardbus.PersistState}
+	wallets := shardbus.Define[Wallet]("wallet")
 	shardbus.Handle(wallets, "add", add)
 	worker, err := shardbus.StartWorker(ctx, config, wallets)
 	check(err)

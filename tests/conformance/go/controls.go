@@ -6,7 +6,7 @@ import (
 	"shardbus"
 )
 
-// crashAndAdvance is the example of lib/docs/testing.md.
+// crashAndAdvance is the example of lib/docs/entities/testing.md.
 func crashAndAdvance(ctx context.Context, client *shardbus.Client) error {
 	node := client.Entity("$node", "")
 	if _, err := shardbus.Ask[int64](ctx, node, "test_crash", nil); err != nil {

@@ -7,19 +7,8 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/google/uuid"
-
 	"shardbus"
 )
-
-type modelSpec struct {
-	Type, Persistence      string
-	View, Random, Coalesce bool
-	SnapshotEvery          int         `json:"snapshot_every"`
-	MaxConcurrency         int         `json:"max_concurrency"`
-	OnActivate             []modelStep `json:"on_activate"`
-	OnDeactivate           []modelStep `json:"on_deactivate"`
-}
 
 type modelStep struct {
 	Do     string      `json:"do"`
@@ -57,76 +46,39 @@ func (s *modelState) change(event modelEvent) {
 	s.Total, s.Items = (s.Total*31+event.Amount)%1000003, items
 }
 
-type modelEntity = *shardbus.Entity[modelState]
+func (s *modelState) common() *modelState { return s }
 
-func modelTypes(specs []modelSpec) (types []shardbus.Hosted) {
-	for _, spec := range specs {
-		types = append(types, spec.declare())
-	}
-	return types
+// commonOf returns the fields that the states of both releases have.
+func commonOf(state any) *modelState {
+	return state.(interface{ common() *modelState }).common()
 }
 
-func (spec modelSpec) declare() shardbus.Hosted {
-	t := &shardbus.Type[modelState]{Name: spec.Type, Shards: 2, Persistence: shardbus.PersistState,
-		MaxConcurrency: spec.MaxConcurrency, Cancellable: []string{"cancellable"}}
-	t.New = func(string) modelState {
-		fresh := modelState{Items: map[string]int64{}}
-		if spec.Random {
-			fresh.Token = uuid.NewString()
-		}
-		return fresh
-	}
-	if spec.Persistence == "events" {
-		t.Persistence = shardbus.PersistEvents
-	}
-	if t.SnapshotEvery = spec.SnapshotEvery; spec.SnapshotEvery == 0 {
-		t.SnapshotEvery = -1
-	}
-	if spec.View {
-		t.View = func(s *modelState) any { return object{"total": s.Total, "count": len(s.Items)} }
-	}
-	if spec.Coalesce {
-		t.Coalesce = []string{"read"}
-	}
-	if spec.OnActivate != nil {
-		t.OnActivate = func(ctx context.Context, e modelEntity) error {
-			return performAll(ctx, e, spec.OnActivate)
-		}
-	}
-	if spec.OnDeactivate != nil {
-		t.OnDeactivate = func(ctx context.Context, e modelEntity, _ shardbus.Reason) error {
-			return performAll(ctx, e, spec.OnDeactivate)
-		}
-	}
-	shardbus.Apply(t, (*modelState).change)
-	shardbus.Handle(t, "run", runModel)
-	shardbus.Handle(t, "cancellable", runModel)
-	shardbus.HandleRead(t, "read", runModel)
-	return t
-}
-
-func runModel(ctx context.Context, e modelEntity, steps []modelStep) (object, error) {
+func runModel[S any](ctx context.Context, e *shardbus.Entity[S],
+	steps []modelStep) (object, error) {
 	err := performAll(ctx, e, steps)
-	s := e.State()
-	return object{"total": s.Total, "items": s.Items, "token": s.Token,
-		"revision": e.Revision()}, err
+	s := commonOf(e.State())
+	reply := object{"total": s.Total, "items": s.Items, "token": s.Token, "revision": e.Revision()}
+	if second, isSecond := any(e.State()).(*secondState); isSecond {
+		reply["extra"] = second.Extra
+	}
+	return reply, err
 }
 
-func performAll(ctx context.Context, e modelEntity, steps []modelStep) error {
+func performAll[S any](ctx context.Context, e *shardbus.Entity[S], steps []modelStep) error {
 	for _, s := range steps {
-		if err := s.perform(ctx, e); err != nil {
+		if err := performStep(ctx, e, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s modelStep) perform(ctx context.Context, e modelEntity) error {
+func performStep[S any](ctx context.Context, e *shardbus.Entity[S], s modelStep) error {
 	timer := shardbus.Timer{Name: s.Name, After: milliseconds(int(s.Amount)), Method: "run",
 		Payload: s.Steps}
 	switch s.Do {
 	case "change":
-		e.State().change(modelEvent{s.Name, s.Amount})
+		commonOf(e.State()).change(modelEvent{s.Name, s.Amount})
 		return nil
 	case "emit":
 		return e.Emit(modelEvent{s.Name, s.Amount})
@@ -139,7 +91,7 @@ func (s modelStep) perform(ctx context.Context, e modelEntity) error {
 	case "cancel_reminder":
 		return e.CancelReminder(s.Name)
 	case "unless":
-		if _, found := e.State().Items[s.Name]; found {
+		if _, found := commonOf(e.State()).Items[s.Name]; found {
 			return nil
 		}
 		return performAll(ctx, e, s.Steps)
@@ -148,7 +100,7 @@ func (s modelStep) perform(ctx context.Context, e modelEntity) error {
 	case "passivate":
 		return e.Passivate()
 	case "task":
-		go s.task(ctx, e)
+		go modelTask(ctx, e, s)
 		return nil
 	case "throw":
 		return errors.New("failed on purpose")
@@ -157,10 +109,10 @@ func (s modelStep) perform(ctx context.Context, e modelEntity) error {
 	return err
 }
 
-func (s modelStep) task(ctx context.Context, e modelEntity) {
+func modelTask[S any](ctx context.Context, e *shardbus.Entity[S], s modelStep) {
 	<-gate(s.Name)
 	for _, each := range s.Steps {
-		_ = each.perform(ctx, e)
+		_ = performStep(ctx, e, each)
 	}
 	write(object{"event": "task_ended", "name": s.Name})
 }

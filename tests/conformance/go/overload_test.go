@@ -92,3 +92,13 @@ func TestOverloadDelaysRetriesAndWatches(t *testing.T) {
 	refuseOnce()
 	same(t, <-found, true)
 }
+
+func TestARetryThatExpiresDoesNotHideTheOverload(t *testing.T) {
+	n, ref := scriptedClient(t)
+	for _, first := range []shardbus.Code{shardbus.ErrOverloaded, shardbus.ErrExpired} {
+		result := askLater(t, ref.WithRetry(shardbus.RetryPolicy{MaxAttempts: 2}))
+		n.refuse(first, nil)
+		n.refuse(shardbus.ErrExpired, nil)
+		same(t, (<-result).Code, first)
+	}
+}

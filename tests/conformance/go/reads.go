@@ -17,6 +17,7 @@ type reading struct {
 	Where             [][3]any
 	OrderBy           string `json:"order_by"`
 	PageSize          int    `json:"page_size"`
+	Limit             int
 }
 
 type summary struct {
@@ -124,7 +125,7 @@ func (g watchGroup) next() ([]any, error) {
 
 func (c *command) query(ctx context.Context) ([]any, error) {
 	options := shardbus.QueryOptions{OrderBy: c.OrderBy, Descending: c.Descending,
-		PageSize: c.PageSize}
+		PageSize: c.PageSize, Limit: c.Limit}
 	for _, each := range c.Where {
 		if each[0] == "at" {
 			each[2] = time.Unix(int64(each[2].(float64)), 0)

@@ -205,7 +205,7 @@ func (c *command) run(result object) error {
 		result["results"] = end.(func() []object)()
 		return nil
 	case "open":
-		close(gate(c.Name))
+		openGate(c.Name)
 		return nil
 	case "read":
 		return c.read(ctx, result)

@@ -23,11 +23,18 @@ type step struct {
 	Count   int     `msgpack:"count"`
 }
 
-var gates sync.Map
+var gates, openGates sync.Map
 
 func gate(name string) chan struct{} {
 	opened, _ := gates.LoadOrStore(name, make(chan struct{}))
 	return opened.(chan struct{})
+}
+
+// openGate may be called again for a gate, as the model-based test does after a failure.
+func openGate(name string) {
+	if _, isOpen := openGates.LoadOrStore(name, true); !isOpen {
+		close(gate(name))
+	}
 }
 
 func tellLater(ctx context.Context, to shardbus.Ref, s step) {

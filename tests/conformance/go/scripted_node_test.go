@@ -19,6 +19,7 @@ const (
 	kindHello     = 10
 	kindWelcome   = 11
 	kindReject    = 12
+	kindNoSession = 13
 	kindGoodbye   = 14
 	kindPing      = 15
 	kindPong      = 16
