@@ -19,9 +19,9 @@ public class Wallet {
 
   /** Takes the address of a node. */
   public static void main(String[] args) throws InterruptedException {
-    var wallets = EntityType.of("wallet", Wallet::new).durable()
+    var wallets = EntityType.define("wallet", Wallet::new)
         .state(Balance.class, wallet -> wallet.balance, (wallet, saved) -> wallet.balance = saved)
-        .handler("deposit", Deposit.class, Wallet::deposit);
+        .handler("deposit", Deposit.class, Balance.class, Wallet::deposit);
     Worker worker = Worker.start(args[0], wallets);
     try (worker; Client client = Client.connect(args[0])) {
       var ann = client.entity("wallet", "ann").withRetry(RetryPolicy.DEFAULT);

@@ -8,10 +8,12 @@ import io.shardbus.RejectedException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
+import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
 
 /** The entity that performs the scripts of model_test.py. */
@@ -19,24 +21,41 @@ final class Model {
   record Step(@JsonProperty("do") String action, String name, long amount, String type, String id,
       Step[] steps) {}
 
-  record Changed(String key, long amount) {}
+  record FirstKeywords(Step[] steps) {}
+
+  record SecondKeywords(Step[] steps, Optional<Long> bonus) {}
+
+  sealed interface FirstKinds {}
+
+  sealed interface SecondKinds {}
+
+  record Changed(String key, long amount) implements FirstKinds, SecondKinds {}
+
+  record Marked(long mark) implements SecondKinds {}
 
   record View(long total, int count) {}
 
-  record Reply(long total, Map<String, Long> items, String token, long revision) {}
+  record Reply(long total, Map<String, Long> items, String token, Long extra, long revision) {}
 
-  static final class State {
+  static class State {
     long total;
     Map<String, Long> items = new LinkedHashMap<>();
     String token = "";
   }
 
+  static final class SecondState extends State {
+    long extra;
+  }
+
   private static final Executor TASKS = Executors.newCachedThreadPool();
 
-  private State state = new State();
+  private final JsonNode spec;
+  private State state;
 
-  private Model(boolean random) {
-    state.token = random ? UUID.randomUUID().toString() : "";
+  private Model(JsonNode spec) {
+    this.spec = spec;
+    state = spec.get("release").asInt() == 2 ? new SecondState() : new State();
+    state.token = spec.get("random").asBoolean() ? UUID.randomUUID().toString() : "";
   }
 
   static EntityType<?>[] types(JsonNode specs) {
@@ -45,16 +64,19 @@ final class Model {
   }
 
   private static EntityType<Model> type(JsonNode spec) {
-    EntityType<Model> type = EntityType
-        .of(spec.get("type").asText(), () -> new Model(spec.get("random").asBoolean()))
-        .durable().shards(2).maxConcurrency(spec.get("max_concurrency").asInt())
-        .state(State.class, self -> self.state, (self, saved) -> self.state = saved)
+    String name = spec.get("type").asText();
+    Supplier<Model> factory = () -> new Model(spec);
+    EntityType<Model> type = spec.get("define").asBoolean()
+        ? EntityType.define(name, factory) : EntityType.of(name, factory).durable();
+    declareRelease(type, spec.get("release").asInt());
+    type.shards(2).maxConcurrency(spec.get("max_concurrency").asInt())
         .handler("run", Step[].class, Model::run)
         .handler("cancellable", Step[].class, Model::run).cancellable("cancellable")
         .reader("read", Step[].class, Model::run);
     if (spec.get("persistence").asText().equals("events")) {
-      type.events(Changed.class, (self, event) -> self.change(event.key(), event.amount()))
-          .snapshotEvery(spec.get("snapshot_every").asInt());
+      Class<?> kinds = spec.get("release").asInt() == 2 ? SecondKinds.class : FirstKinds.class;
+      Class<?> events = spec.get("new_event").asBoolean() ? kinds : Changed.class;
+      type.events(events, Model::apply).snapshotEvery(spec.get("snapshot_every").asInt());
     }
     if (spec.get("view").asBoolean()) {
       type.view(self -> new View(self.state.total, self.state.items.size()));
@@ -70,6 +92,48 @@ final class Model {
     return spec.get("coalesce").asBoolean() ? type.coalesce("read") : type;
   }
 
+  private static void declareRelease(EntityType<Model> type, int release) {
+    if (release == 1) {
+      type.state(State.class, self -> self.state, (self, saved) -> self.state = saved)
+          .handler("perform", FirstKeywords.class,
+              (self, context, keywords) -> self.run(context, keywords.steps()));
+      return;
+    }
+    type.state(SecondState.class, self -> (SecondState) self.state,
+            (self, saved) -> self.state = saved)
+        .handler("perform", SecondKeywords.class, Model::runWithBonus)
+        .handler("added", SecondKeywords.class, Model::runWithBonus);
+  }
+
+  private void apply(Object event) {
+    if (!(event instanceof Changed changed)) {
+      mark(((Marked) event).mark());
+      return;
+    }
+    change(changed.key(), changed.amount());
+    if (state instanceof SecondState second
+        && (second.extra != 0 || changed.key().equals("added"))) {
+      mark(changed.amount());
+    }
+  }
+
+  private void mark(long amount) {
+    SecondState second = (SecondState) state;
+    second.extra = (second.extra * 7 + amount) % 1_000_003 + 1;
+  }
+
+  private Reply runWithBonus(Context context, SecondKeywords keywords) throws InterruptedException {
+    keywords.bonus().ifPresent(amount -> {
+      if (spec.get("persistence").asText().equals("state")) {
+        mark(amount);
+      } else {
+        context.emit(
+            spec.get("new_event").asBoolean() ? new Marked(amount) : new Changed("added", amount));
+      }
+    });
+    return run(context, keywords.steps());
+  }
+
   private void change(String key, long amount) {
     state.total = Math.floorMod(state.total * 31 + amount, 1_000_003);
     if (amount == 0) {
@@ -81,8 +145,9 @@ final class Model {
 
   private Reply run(Context context, Step[] steps) throws InterruptedException {
     performAll(context, steps);
+    Long extra = state instanceof SecondState second ? second.extra : null;
     return new Reply(
-        state.total, new LinkedHashMap<>(state.items), state.token, context.revision());
+        state.total, new LinkedHashMap<>(state.items), state.token, extra, context.revision());
   }
 
   private void performAll(Context context, Step[] steps) throws InterruptedException {

@@ -73,12 +73,15 @@ final class Reads {
     for (JsonNode each : command.path("where")) {
       String field = each.get(0).asText();
       long value = each.get(2).asLong();
-      query = query.where(
-          field, each.get(1).asText(), field.equals("at") ? Instant.ofEpochSecond(value) : value);
+      Object operand = field.equals("at") ? Instant.ofEpochSecond(value) : value;
+      List<Long> choices = new ArrayList<>();
+      each.get(2).forEach(one -> choices.add(one.asLong()));
+      query = query.where(field, each.get(1).asText(), choices.isEmpty() ? operand : choices);
     }
     query = command.has("order_by") ? query.orderBy(command.get("order_by").asText()) : query;
     query = command.path("descending").asBoolean() ? query.descending() : query;
     query = command.has("page_size") ? query.pageSize(command.get("page_size").asInt()) : query;
+    query = command.has("limit") ? query.limit(command.get("limit").asInt()) : query;
     return client.query(query, Tally.Summary.class).limit(command.get("count").asInt())
         .map(row -> List.of(row.id(), row.view().item())).toList();
   }

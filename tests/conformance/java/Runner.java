@@ -86,7 +86,7 @@ final class Runner {
     return result;
   }
 
-  // The example of lib/docs/testing.md.
+  // The example of lib/docs/entities/testing.md.
   private static void crashAndAdvance(Client client) {
     EntityRef node = client.entity("$node", "");
     node.ask("test_crash", null, Long.class).join();

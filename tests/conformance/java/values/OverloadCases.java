@@ -51,6 +51,18 @@ final class OverloadCases {
     }
   }
 
+  public static void retryThatExpiresDoesNotHideTheOverload() throws Exception {
+    try (FakeNode node = node()) {
+      RetryPolicy twice = RetryPolicy.DEFAULT.withMaxAttempts(2);
+      for (ErrorCode first : new ErrorCode[] {ErrorCode.OVERLOADED, ErrorCode.EXPIRED}) {
+        final CompletableFuture<?> ask = ask(node, twice);
+        refuse(node, first, 1);
+        refuse(node, ErrorCode.EXPIRED, null);
+        equal(first, error(ask).code());
+      }
+    }
+  }
+
   public static void overloadDoesNotHideAnUncertainAttempt() throws Exception {
     try (FakeNode node = node()) {
       final CompletableFuture<?> ask = ask(node, RetryPolicy.DEFAULT);

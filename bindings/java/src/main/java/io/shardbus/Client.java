@@ -47,7 +47,7 @@ public final class Client extends Caller {
   }
 
   private <V> Stream<ViewRow<V>> rows(ViewQuery query, Type viewType) {
-    return new Pager(link, "query", query.request).items("rows")
+    return new Pager(link, "query", query.firstRequest()).items("rows").limit(query.limit)
         .map(row -> new ViewRow<V>(new EntityAddress(query.type, row.at(0).bytes()),
             link.codec.decode(link.codec.encode(row.at(1).value()), viewType)));
   }

@@ -104,6 +104,12 @@ public final class Context {
     cancellation.onSignal(Objects.requireNonNull(action));
   }
 
+  /** Returns the codec of what this entity sends, under an operation id or without one. */
+  Codec codec(boolean forOperation) {
+    return type.defined ? forOperation ? link.definedOperationCodec : link.definedCodec
+        : forOperation ? link.operationCodec : link.codec;
+  }
+
   private String header(String name) {
     Value value = turn.header(name);
     return value.isRawValue() ? new Field(value).text() : null;
@@ -200,7 +206,7 @@ public final class Context {
     if (!type.methods.containsKey(method)) {
       throw Checks.invalid(type.name + " has no method " + method + " for its timer; add it");
     }
-    byte[] data = link.codec.encode(payload, link.payloadLimit());
+    byte[] data = codec(false).encode(payload, link.payloadLimit());
     if (stored) {
       reminder(SET, key, delayMs, periodMs, method, data);
     } else {

@@ -1,6 +1,5 @@
 package io.shardbus;
 
-import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -14,10 +13,11 @@ import java.util.function.Supplier;
 
 /** The content of an {@link EntityType}, which fills it. It is fixed once a worker has it. */
 final class Definition<E> {
-  record Method<E>(Type payloadType, EntityType.Handler<E, Object> handler, boolean readOnly,
-      CodeScan.Callback code) {}
+  record Method<E>(Class<?> payloadType, Class<?> replyType, EntityType.Handler<E, Object> handler,
+      boolean readOnly, CodeScan.Callback code) {}
 
   static final int LISTED_METHODS = 1024; // the most that HELLO takes
+  private static final long DEFINED_IDLE_MS = 300_000;
 
   final String name;
   final Supplier<E> factory;
@@ -35,7 +35,9 @@ final class Definition<E> {
   String placement = "least-shards";
   String roles = "";
   boolean spreadZones;
+  boolean defined;
   boolean durable;
+  boolean staysInMemory;
   boolean restarts;
   boolean strictState;
   int version = 1;
@@ -44,6 +46,7 @@ final class Definition<E> {
   Function<E, ?> save;
   BiConsumer<E, Object> load;
   Function<E, ?> view;
+  Class<?> viewType = Object.class;
   Class<?> eventType;
   BiConsumer<E, Object> apply;
   EntityType.Upgrade upgradeState;
@@ -54,6 +57,10 @@ final class Definition<E> {
   Definition(String name, Supplier<E> factory) {
     this.name = name;
     this.factory = factory;
+  }
+
+  Purpose storedPurpose() {
+    return strictState ? Purpose.STRICT_STATE : Purpose.STATE;
   }
 
   boolean needsStore() {
@@ -75,6 +82,10 @@ final class Definition<E> {
 
   Map<String, Object> behaviour() {
     Map<String, Object> keys = new HashMap<>(options);
+    // Passivation would discard a state in memory, and forget a remembered entity.
+    if (defined && durable && !staysInMemory && !options.containsKey("remember")) {
+      keys.putIfAbsent("idle_timeout_ms", DEFINED_IDLE_MS);
+    }
     keys.put("on_failure", restarts ? 1 : 0);
     keys.put("max_concurrency", maxConcurrency);
     keys.put("version", version);

@@ -283,7 +283,9 @@ public final class EntityRef {
   private Message message(
       String method, Map<String, Object> headers, Object payload, boolean stored) {
     Checks.text("the method", method, 0, Wire.METHOD_BYTES);
-    Codec codec = settings.operation() == null ? link.codec : link.operationCodec;
+    boolean isOperation = settings.operation() != null;
+    Codec codec = sender != null
+        ? sender.codec(isOperation) : isOperation ? link.operationCodec : link.codec;
     Message.Origin origin = sender == null ? null : sender.origin;
     if (stored) {
       byte[] packed = codec.encode(payload, link.payloadLimit() - ENQUEUE_BYTES);

@@ -2,7 +2,7 @@ package io.shardbus;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.shardbus.CodeScan.Callback;
-import java.lang.reflect.Type;
+import java.lang.invoke.MethodType;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -23,14 +23,14 @@ public final class EntityType<E> {
   /** Returns a reply, or a CompletionStage of one. It may block. */
   @FunctionalInterface
   public interface Handler<E, P> {
-    /** Handles a payload, which is null if the caller sent none. */
+    /** Handles a payload. Unless the type is defined, that is null if the caller sent none. */
     Object handle(E entity, Context context, P payload) throws Exception;
   }
 
   /** A handler without a result; an ask gets null. It may block. */
   @FunctionalInterface
   public interface Action<E, P> {
-    /** Handles a payload, which is null if the caller sent none. */
+    /** Handles a payload. Unless the type is defined, that is null if the caller sent none. */
     void run(E entity, Context context, P payload) throws Exception;
   }
 
@@ -55,29 +55,70 @@ public final class EntityType<E> {
     this.definition = definition;
   }
 
-  /** Names a type with 1 to 64 bytes. The factory makes an entity's object on first use. */
+  /**
+   * Declares a type whose name has 1 to 64 bytes. The factory makes an entity's object on first
+   * use. The type is durable, has a {@link #strictState}, sends portable keys and leaves memory
+   * after five idle minutes. It refuses a payload that does not fit its class exactly, and a node
+   * refuses a release of it that could not load the stored data.
+   */
+  public static <E> EntityType<E> define(String name, Supplier<E> factory) {
+    EntityType<E> type = create(name, factory, Callback.of(factory));
+    type.definition.defined = true;
+    return type.durable().strictState();
+  }
+
+  /** Declares a type without any of the defaults of {@link #define}. */
   public static <E> EntityType<E> of(String name, Supplier<E> factory) {
+    return create(name, factory, Callback.of(factory));
+  }
+
+  private static <E> EntityType<E> create(String name, Supplier<E> factory, Callback code) {
     Libraries.require();
     Checks.text("the entity type", name, 1, Wire.TYPE_BYTES);
     Checks.require(!name.startsWith("$"), "the type name " + name + " is reserved; drop the $");
     Definition<E> definition = new Definition<>(name, Objects.requireNonNull(factory));
-    definition.constructionCode.add(Callback.of(factory));
+    definition.constructionCode.add(code);
     return new EntityType<>(definition);
   }
 
-  /** Adds a method. {@code Void.class} ignores the payload. */
+  /** Describes types as a worker with the default options does; see the other overload. */
+  public static String describe(EntityType<?>... types) {
+    return Description.toJson(List.of(types), false, Codec.UNCHANGED);
+  }
+
+  /**
+   * Returns the JSON for {@code shardbusctl releases check}: what a worker with these options would
+   * tell its node about each type. It needs no node, and fixes the types as a worker does.
+   */
+  public static String describe(Options options, EntityType<?>... types) {
+    return Description.toJson(List.of(types), options.portableKeys, options.mapper);
+  }
+
+  /** Adds a method. {@code Void.class} means that it has no parameters. */
   public <P> EntityType<E> handler(String method, Class<P> payloadType, Handler<E, P> handler) {
-    return add(method, payloadType, handler, false, Callback.of(handler));
+    return add(method, payloadType, Object.class, handler, false, Callback.of(handler));
+  }
+
+  /** Also declares the reply's class for the type's description. Another reply fails the call. */
+  public <P> EntityType<E> handler(
+      String method, Class<P> payloadType, Class<?> replyType, Handler<E, P> handler) {
+    return add(method, payloadType, replyType, handler, false, Callback.of(handler));
   }
 
   /** Adds a method that has no result. */
   public <P> EntityType<E> action(String method, Class<P> payloadType, Action<E, P> action) {
-    return add(method, payloadType, withoutResult(action), false, Callback.of(action));
+    return add(method, payloadType, Void.class, withoutResult(action), false, Callback.of(action));
   }
 
   /** Adds a method that changes nothing. It is not saved, and may run beside other readers. */
   public <P> EntityType<E> reader(String method, Class<P> payloadType, Handler<E, P> handler) {
-    return add(method, payloadType, handler, true, Callback.of(handler));
+    return add(method, payloadType, Object.class, handler, true, Callback.of(handler));
+  }
+
+  /** Also declares the reply's class for the type's description. Another reply fails the call. */
+  public <P> EntityType<E> reader(
+      String method, Class<P> payloadType, Class<?> replyType, Handler<E, P> handler) {
+    return add(method, payloadType, replyType, handler, true, Callback.of(handler));
   }
 
   /** Declares the state that moves with an entity, and that a durable type stores. */
@@ -111,12 +152,24 @@ public final class EntityType<E> {
     return this;
   }
 
+  /** Makes a defined type keep its state only in memory. It then has no default idle timeout. */
+  public EntityType<E> inMemory() {
+    edit().durable = false;
+    return this;
+  }
+
   /**
    * Declares the small record or map that {@link Client#query} finds for a durable entity; null
    * means none. It is committed with each change. The function must change nothing.
    */
   public EntityType<E> view(Function<E, ?> view) {
+    return view(Object.class, view);
+  }
+
+  /** Also declares the view's class for the type's description. */
+  public <V> EntityType<E> view(Class<V> viewType, Function<E, ? extends V> view) {
     edit().view = Objects.requireNonNull(view);
+    definition.viewType = Objects.requireNonNull(viewType);
     return option("view", true);
   }
 
@@ -176,8 +229,8 @@ public final class EntityType<E> {
 
   /** Adds the handler that runs when a tell or reminder of a durable entity is given up. */
   public EntityType<E> onDeadLetter(Action<E, DeadLetter> hook) {
-    return add(DeadLetter.METHOD, DeadLetter.class, withoutResult(hook), false, Callback.of(hook))
-        .option("on_dead_letter", DeadLetter.METHOD);
+    return add(DeadLetter.METHOD, DeadLetter.class, Void.class, withoutResult(hook), false,
+        Callback.of(hook)).option("on_dead_letter", DeadLetter.METHOD);
   }
 
   /** Sets the policy for the stored messages that this type receives; by default it has none. */
@@ -231,6 +284,13 @@ public final class EntityType<E> {
     return option("idle_timeout_ms", Checks.millis("idleTimeout", timeout, 1));
   }
 
+  /** Removes the idle timeout, so that an entity and its timers outlast any pause. */
+  public EntityType<E> neverIdle() {
+    edit().staysInMemory = true;
+    definition.options.remove("idle_timeout_ms");
+    return this;
+  }
+
   /** Passivates the least recently used entities beyond this number on a node. */
   public EntityType<E> maxActive(int count) {
     return option("max_active", Checks.range("maxActive", count, 1, Integer.MAX_VALUE));
@@ -282,7 +342,8 @@ public final class EntityType<E> {
 
   Definition<E> seal() {
     Checks.require(!definition.durable || definition.stateType != null
-        || definition.eventType != null, definition.name + " is durable; declare state or events");
+        || definition.eventType != null, definition.name + " is durable; declare state or events"
+            + (definition.defined ? ", or call inMemory()" : ""));
     for (String name : definition.cancellable) {
       Checks.require(definition.methods.containsKey(name),
           definition.name + " has no method " + name + " to make cancellable; add it");
@@ -307,12 +368,13 @@ public final class EntityType<E> {
   }
 
   @SuppressWarnings("unchecked")
-  private EntityType<E> add(
-      String name, Type payloadType, Handler<E, ?> handler, boolean reads, Callback code) {
+  private EntityType<E> add(String name, Class<?> payloadType, Class<?> replyType,
+      Handler<E, ?> handler, boolean reads, Callback code) {
     Checks.text("the method", name, 0, Wire.METHOD_BYTES);
     Checks.require(!name.startsWith("$") && !definition.methods.containsKey(name),
         "the method name " + name + " is reserved or in use; choose another");
     edit().methods.put(name, new Definition.Method<>(Objects.requireNonNull(payloadType),
+        MethodType.methodType(replyType).wrap().returnType(),
         (Handler<E, Object>) Objects.requireNonNull(handler), reads, code));
     return this;
   }

@@ -2,6 +2,7 @@ package io.shardbus;
 
 import java.lang.System.Logger.Level;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,6 +13,8 @@ import java.util.stream.Collectors;
 
 /** A worker's role: what it offers to nodes, and how it leaves. */
 final class Host implements Role {
+  private static final int BEHAVIOURS_BYTES = 896 << 10; // HELLO must fit one frame of 1 MiB
+
   final Map<String, Definition<?>> types = new LinkedHashMap<>();
   final Map<String, Storage<?>> storages = new HashMap<>();
   final Dispatcher handlers;
@@ -21,6 +24,7 @@ final class Host implements Role {
   volatile Map<String, Long> lostStates = Map.of();
   volatile List<String> abandoned = List.of(); // by the end of the latest session
   volatile boolean attached; // a node may be giving it turns
+  private final Map<String, Map<String, Object>> behaviours = new HashMap<>();
   private final Map<String, Object> process;
   private final long maxPauseMs;
   private volatile Link link; // null until the first session
@@ -35,10 +39,28 @@ final class Host implements Role {
       Checks.require(types.put(definition.name, definition) == null,
           "two types are named " + definition.name + "; rename one");
       storages.put(definition.name, new Storage<>(definition, options.mapper));
+      behaviours.put(definition.name, definition.behaviour());
     }
+    addDescriptions(options);
     process = ProcessInfo.describe(options);
     maxPauseMs = options.maxPauseMs;
     handlers = new Dispatcher("shardbus-handler", options.threads, () -> link.wake());
+  }
+
+  private void addDescriptions(Options options) {
+    int room = BEHAVIOURS_BYTES - new Packer().add(behaviours).toBytes().length;
+    for (Definition<?> type : types.values().stream()
+        .sorted(Comparator.comparing(each -> !each.defined)).toList()) {
+      Map<String, Object> description = Description.of(type, options.portableKeys, options.mapper);
+      byte[] packed = description == null ? null : Description.pack(description);
+      if (packed != null && packed.length <= room) {
+        behaviours.get(type.name).put("description", packed);
+        room -= packed.length;
+      } else if (type.defined) {
+        throw new ShardbusException(ErrorCode.TOO_LARGE, "the description of " + type.name
+            + " does not fit; split the type, or host it in a worker with fewer types");
+      }
+    }
   }
 
   @Override
@@ -47,9 +69,12 @@ final class Host implements Role {
   }
 
   @Override
+  public boolean hasDefinedTypes() {
+    return types.values().stream().anyMatch(type -> type.defined);
+  }
+
+  @Override
   public Map<String, Object> hello() {
-    Map<String, Object> behaviours = new HashMap<>();
-    types.forEach((name, type) -> behaviours.put(name, type.behaviour()));
     List<String> features = new ArrayList<>(List.of("lifecycle", "durable", "transfer", "pressure",
         "calls", "workers", "clock", "slots", "close", "enqueue", "drop"));
     if (hasViews()) {

@@ -22,6 +22,7 @@ final class Instance<E> {
   private final Turns turns;
   private final long activation;
   private final Link link;
+  private final Codec codec;
   private final Executor handlers;
   private final AtomicInteger running = new AtomicInteger();
   private volatile Guard<E> guard; // null until a durable object is loaded
@@ -38,6 +39,7 @@ final class Instance<E> {
     this.turns = turns;
     this.activation = activation;
     link = turns.link;
+    codec = type.defined ? link.definedCodec : link.codec;
     handlers = turns.host.handlers;
     held = new HeldMessages(link, () -> turns.requestSave(activation));
     journal = new Journal<>(storage);
@@ -283,7 +285,7 @@ final class Instance<E> {
 
   private void addView(E object, Changes changes) {
     if (type.view != null && changes.needView()) {
-      byte[] view = link.codec.encode(type.view.apply(object));
+      byte[] view = codec.encode(type.view.apply(object));
       changes.reserve(view.length);
       changes.view = view;
     }
@@ -293,7 +295,7 @@ final class Instance<E> {
   private CompletableFuture<Boolean> handle(Turn.Request request, Context context) {
     if (type.view != null && request.method().equals("$view")) {
       context.changes.reindex = true;
-      context.changes.reply(request, link.codec.encode(null));
+      context.changes.reply(request, codec.encode(null));
       return CompletableFuture.completedFuture(false);
     }
     Definition.Method<E> method = type.methods.get(request.method());
@@ -306,9 +308,7 @@ final class Instance<E> {
       if (context.cancellation.isRequested()) { // during the activation hook
         throw new ShardbusException(ErrorCode.EXPIRED, "the handler did not start in time");
       }
-      payload = method.payloadType() == DeadLetter.class
-          ? DeadLetter.read(request.payload(), link.codec)
-          : link.codec.decode(request.payload(), method.payloadType());
+      payload = Payloads.read(request.payload(), method.payloadType(), type.defined, codec);
     } catch (ShardbusException e) {
       if (request.correlation().isNil()) {
         Link.LOG.log(Level.WARNING, context + " dropped a tell: " + e.getMessage());
@@ -323,8 +323,12 @@ final class Instance<E> {
           if (reply instanceof RejectedException rejection) {
             throw rejection;
           }
+          if (reply != null && !method.replyType().isInstance(reply)) {
+            throw Checks.invalid(request.method() + " returned a " + reply.getClass().getName()
+                + "; return a " + method.replyType().getName() + ", or declare that reply");
+          }
           if (!request.correlation().isNil()) {
-            context.changes.reply(request, link.codec.encode(reply, link.payloadLimit()));
+            context.changes.reply(request, codec.encode(reply, link.payloadLimit()));
           } else if (isLazy(reply)) {
             storage.logOnce(Level.ERROR, request.method() + " returned a " + reply.getClass()
                 + " for a tell, which nothing runs; do the work, or return a CompletionStage");
@@ -346,7 +350,7 @@ final class Instance<E> {
   private void refuseOrFail(Turn.Request request, Context context, Throwable error) {
     Changes changes = context.changes;
     if (error instanceof RejectedException rejection) {
-      changes.reject(request, rejection.reason(), rejection.packedDetails(link.codec));
+      changes.reject(request, rejection.reason(), rejection.packedDetails(codec));
     } else if (error instanceof RefusalException refusal) {
       changes.refuse(request, refusal.number(), refusal.text());
     } else if (context.cancellation.explains(error)) {

@@ -27,6 +27,8 @@ final class Link {
   final Codec codec;
   final Codec operationCodec;
   final Codec oldOperationCodec;
+  final Codec definedCodec; // for what the entities of defined types send, like the next
+  final Codec definedOperationCodec;
   final Capacity capacity;
   final SendQueue queue;
   final Pressure pressure = new Pressure();
@@ -46,6 +48,7 @@ final class Link {
   private boolean woken; // for these tasks
   private boolean attentive = true; // the next round begins within a millisecond
   private volatile boolean stopping;
+  private volatile ShardbusException refusal; // that has stopped the link
   private volatile int payloadLimit = Wire.PAYLOAD_BYTES;
   private int emptyWakeups;
 
@@ -56,6 +59,10 @@ final class Link {
     codec = new Codec(Purpose.MESSAGE, options.portableKeys, options.mapper);
     operationCodec = new Codec(Purpose.OPERATION, options.portableKeys, options.mapper);
     oldOperationCodec = new Codec(Purpose.OLD_OPERATION, options.mapper);
+    boolean differs = role.hasDefinedTypes() && !options.portableKeys;
+    definedCodec = differs ? new Codec(Purpose.MESSAGE, true, options.mapper) : codec;
+    definedOperationCodec =
+        differs ? new Codec(Purpose.OPERATION, true, options.mapper) : operationCodec;
     capacity = new Capacity(options.queueMessages, options.queueBytes);
     queue = new SendQueue(capacity, role.isWorker() ? new AskLimit() : null, this::execute);
     timeoutMs = options.timeoutMs;
@@ -108,9 +115,9 @@ final class Link {
     if (stopping) {
       return stopped();
     }
-    ShardbusException refusal = connector.allRefuse() ? connector.error() : null;
-    return refusal == null || refusal.code() == ErrorCode.STOPPED
-        || refusal.code().retry() != ErrorCode.Retry.NO ? null : refusal;
+    ShardbusException answer = connector.allRefuse() ? connector.error() : null;
+    return answer == null || answer.code() == ErrorCode.STOPPED
+        || answer.code().retry() != ErrorCode.Retry.NO ? null : answer;
   }
 
   /** Runs the task on the I/O thread, in order. False: the link has stopped. */
@@ -249,11 +256,28 @@ final class Link {
     ended.exceptionally(logged -> null).join();
   }
 
-  private static ShardbusException stopped() {
-    return new ShardbusException(ErrorCode.STOPPED, "this client or worker is closed");
+  /** Returns the refusal that has stopped this worker, or null. */
+  ShardbusException refusal() {
+    return refusal == null ? null : ShardbusException.copyOf(refusal);
+  }
+
+  private ShardbusException stopped() {
+    return refusal != null
+        ? refusal() : new ShardbusException(ErrorCode.STOPPED, "this client or worker is closed");
   }
 
   // --- the I/O thread ---
+
+  /** A worker that kept on trying would look healthy to its deployment, and serve nothing. */
+  void stopIfRefused(ShardbusException error) {
+    if (error.code() == ErrorCode.CONFIG_MISMATCH && role.hasDefinedTypes()) {
+      LOG.log(Level.ERROR, "this worker has stopped, because it is refused: " + error.getMessage());
+      synchronized (this) {
+        refusal = error;
+        stopping = true;
+      }
+    }
+  }
 
   private void run() {
     // It does not close the link, which the application's own hooks may still need.
@@ -267,6 +291,7 @@ final class Link {
       } finally {
         shutDown();
       }
+      fault = refusal;
     } catch (IOException | RuntimeException | Error e) {
       LOG.log(Level.ERROR, "the I/O thread failed, so this client or worker has stopped", e);
       fault = new ShardbusException(ErrorCode.INTERNAL, "the I/O thread failed: " + e, e);
@@ -331,6 +356,8 @@ final class Link {
       opened.complete(null);
     } else if (!opened.isDone() && connector.allRefuse()) {
       opened.completeExceptionally(connector.error());
+    } else if (!opened.isCompletedExceptionally() && connector.allRefuse()) {
+      stopIfRefused(connector.error());
     }
   }
 
@@ -342,7 +369,7 @@ final class Link {
       runTasks();
     } finally {
       sessions.close();
-      queue.stop("this client or worker was closed");
+      queue.stop(refusal == null ? "this client or worker was closed" : refusal.getMessage());
     }
   }
 }

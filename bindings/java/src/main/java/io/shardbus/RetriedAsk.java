@@ -15,6 +15,7 @@ final class RetriedAsk {
   private final long began = Clock.now();
   private int attempts;
   private ShardbusException uncertain; // of an attempt that may have taken effect
+  private ShardbusException overload;
 
   RetriedAsk(Link link, RetryPolicy policy, Call ask, IdSlot slot) {
     this.link = link;
@@ -37,6 +38,7 @@ final class RetriedAsk {
         ask.done().accept(reply, error);
       } else {
         uncertain = error.code().mayHaveHappened() ? error : uncertain;
+        overload = error.code() == ErrorCode.OVERLOADED ? error : overload;
         failed(error);
       }
     });
@@ -80,7 +82,10 @@ final class RetriedAsk {
   }
 
   // The last error must not claim that nothing happened if an earlier attempt may have.
-  private void giveUp(ShardbusException error) {
+  private void giveUp(ShardbusException latest) {
+    // Waiting after an overload has used up the time, and only that error says when to try again.
+    ShardbusException error =
+        latest.code() == ErrorCode.EXPIRED && overload != null ? overload : latest;
     ShardbusException last = error;
     if (uncertain != null && !error.code().mayHaveHappened()) {
       String text = "an attempt may have taken effect (" + uncertain.getMessage()

@@ -11,6 +11,10 @@ interface Role {
     return false;
   }
 
+  default boolean hasDefinedTypes() {
+    return false;
+  }
+
   /** Returns the keys of HELLO that depend on the role. */
   default Map<String, Object> hello() {
     return Map.of("role", "client", "features", List.of("lifecycle", "calls", "close", "enqueue"));

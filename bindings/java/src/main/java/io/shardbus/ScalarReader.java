@@ -37,7 +37,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Keeps Jackson from rounding a stored number, or converting it from one kind into another. */
+/** Keeps Jackson from rounding a stored number, or converting a checked value to another kind. */
 final class ScalarReader extends DelegatingDeserializer {
   private static final long serialVersionUID = 1;
 
@@ -99,6 +99,9 @@ final class ScalarReader extends DelegatingDeserializer {
   @Override
   public Object getAbsentValue(DeserializationContext context) throws JsonMappingException {
     Source source = Source.of(context.getConfig());
+    if (source == Source.VALIDATED_MESSAGE && type.isPrimitive()) {
+      context.reportInputMismatch(this, "the parameter is missing; send a %s", type.getName());
+    }
     boolean added = type.isPrimitive() && (source == Source.STORE || source == Source.UPGRADE);
     JsonIgnoreProperties ignored = added && property != null && property.getMember() != null
         ? property.getMember().getDeclaringClass().getAnnotation(JsonIgnoreProperties.class) : null;
@@ -109,8 +112,10 @@ final class ScalarReader extends DelegatingDeserializer {
 
   @Override
   public Object deserialize(JsonParser parser, DeserializationContext context) throws IOException {
-    if (kind == null || type == byte[].class && parser.isExpectedStartArrayToken()
-        && !Source.isExact(context)) {
+    boolean exact = Source.isExact(context);
+    boolean validated = Source.of(context.getConfig()) == Source.VALIDATED_MESSAGE;
+    if (kind == null
+        || type == byte[].class && parser.isExpectedStartArrayToken() && !exact && !validated) {
       return readArray(parser, context);
     }
     JsonToken token = parser.currentToken();
@@ -119,7 +124,6 @@ final class ScalarReader extends DelegatingDeserializer {
       return type == AtomicLong.class
           ? new AtomicLong(parser.getLongValue()) : _delegatee.deserialize(parser, context);
     }
-    boolean exact = Source.isExact(context);
     Instant time = kind == Kind.DATE ? Times.timestamp(parser) : null;
     if (time != null && (!exact || time.getNano() % 1_000_000 == 0)) {
       return Date.from(time);
@@ -131,7 +135,9 @@ final class ScalarReader extends DelegatingDeserializer {
     } else {
       value = _delegatee.deserialize(parser, context);
     }
-    if (exact ? !isWrittenAs(value, token, text) : token.isNumeric() && overflows(parser, value)) {
+    boolean rounded = token.isNumeric() && (kind == Kind.FLOAT || kind == Kind.DOUBLE);
+    if (exact || validated && !rounded
+        ? !isWrittenAs(value, token, text) : token.isNumeric() && overflows(parser, value)) {
       context.reportInputMismatch(this, "%s does not fit the type %s",
           token.isNumeric() || token.isBoolean() ? text : "the value", type.getSimpleName());
     }

@@ -150,7 +150,10 @@ final class Sessions {
           throw new ShardbusException(ErrorCode.NO_SESSION, "the node shut down");
         }
       }
-      case Wire.NO_SESSION -> throw envelope.error();
+      case Wire.NO_SESSION -> {
+        link.stopIfRefused(envelope.error());
+        throw envelope.error();
+      }
       case Wire.WELCOME -> {
         if (Welcome.of(envelope.body(0)).session() != session.welcome.session()) {
           throw new ShardbusException(ErrorCode.NO_SESSION, "the node began another session");

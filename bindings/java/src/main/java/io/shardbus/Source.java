@@ -6,6 +6,8 @@ import com.fasterxml.jackson.databind.DeserializationContext;
 /** Where decoded data comes from, which decides how closely it must fit its type. */
 enum Source {
   MESSAGE,
+  /** A payload for a defined type: no key is dropped, and no kind becomes another. */
+  VALIDATED_MESSAGE,
   /** The input or result of an upgrade. A tree cannot express every kind, so it is converted. */
   UPGRADE,
   STORE,
@@ -14,6 +16,10 @@ enum Source {
 
   static Source of(DeserializationConfig config) {
     return config.getAttributes().getAttribute(Source.class) instanceof Source set ? set : MESSAGE;
+  }
+
+  boolean isMessage() {
+    return this == MESSAGE || this == VALIDATED_MESSAGE;
   }
 
   static boolean isExact(DeserializationContext context) {

@@ -33,7 +33,7 @@ final class Storage<E> {
 
   Storage(Definition<E> type, Consumer<ObjectMapper> customizer) {
     this.type = type;
-    codec = new Codec(type.strictState ? Purpose.STRICT_STATE : Purpose.STATE, customizer);
+    codec = new Codec(type.storedPurpose(), customizer);
     layouts = new Layouts(codec.mapper, type.strictState);
     initial = new InitialStates<>(this, new References(layouts));
     audit = type.durable ? new Audit(type) : null;

@@ -33,7 +33,7 @@ final class Tokens {
     this.mapper = mapper;
     this.bytes = bytes;
     exact = source.isExact();
-    keepsWidth = source != Source.MESSAGE;
+    keepsWidth = !source.isMessage();
     in = MessagePack.newDefaultUnpacker(bytes);
     out = new TokenBuffer(mapper, false);
   }
@@ -42,7 +42,7 @@ final class Tokens {
     Tokens tokens = new Tokens(mapper, bytes, source);
     tokens.copyValue();
     return tokens.out.asParser(
-        source == Source.MESSAGE ? mapper.getFactory().streamReadConstraints() : UNLIMITED);
+        source.isMessage() ? mapper.getFactory().streamReadConstraints() : UNLIMITED);
   }
 
   /** Returns the encoding of the next value of an unpacker that reads these bytes. */

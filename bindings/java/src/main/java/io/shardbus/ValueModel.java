@@ -37,7 +37,7 @@ import java.math.BigDecimal;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/** Configures Jackson for lib/docs/values.md. An application's own modules take precedence. */
+/** Configures Jackson for lib/docs/entities/values.md. An application's modules win. */
 final class ValueModel extends SimpleModule {
   private static final long serialVersionUID = 1;
 
@@ -72,10 +72,10 @@ final class ValueModel extends SimpleModule {
           .configure(
               DeserializationFeature.FAIL_ON_IGNORED_PROPERTIES, purpose == Purpose.STRICT_STATE)
           .setDefaultAttributes(
-              ContextAttributes.getEmpty().withSharedAttribute(Source.class, Source.STORE))
-          .addHandler(new UnknownKeys());
+              ContextAttributes.getEmpty().withSharedAttribute(Source.class, Source.STORE));
     }
-    return mapper.registerModule(new ValueModel(purpose, portableKeys));
+    return mapper.addHandler(new UnknownKeys())
+        .registerModule(new ValueModel(purpose, portableKeys));
   }
 
   @Override

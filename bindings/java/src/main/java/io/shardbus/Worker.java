@@ -23,7 +23,9 @@ public final class Worker extends Caller {
   }
 
   /**
-   * Returns once a node has accepted the types, which then run in the background.
+   * Returns once a node has accepted the types, which then run in the background. If a worker with
+   * a defined type is refused later, it stops, and its calls, {@link #run} and {@link #close} throw
+   * CONFIG_MISMATCH.
    *
    * @throws ShardbusException UNREACHABLE, CONFIG_MISMATCH, or another reason why none has
    */
@@ -92,6 +94,9 @@ public final class Worker extends Caller {
     ShardbusException undelivered = link.close(timeoutMs);
     host.handlers.pool.shutdownNow();
     String loss = host.loss.getAndSet(null);
+    if (link.refusal() != null) {
+      throw link.refusal();
+    }
     if (stuck) {
       String text = "the worker stopped before the node had all its entities"
           + describe(host.abandoned) + "; raise the timeout of close";
