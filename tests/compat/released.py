@@ -89,13 +89,16 @@ def shardbusd(release=OLDEST):
     tree = source(release)
     with _locked_cache(release) as cache:
         build = cache / "build"
-        if not (build / "complete").exists():
+        # Release 0.2.0 leaves out its HTTP component without this header, which --full installs.
+        with_http = release == "0.2.0" and pathlib.Path("/usr/include/httplib.h").exists()
+        complete = build / ("complete-with-http" if with_http else "complete")
+        if not complete.exists():
             shutil.rmtree(build, ignore_errors=True)
             remedy = f"Cannot build release {release}. Fix the cause below, or {override}."
             _run("cmake", "-S", tree, "-B", build, *CMAKE_OPTIONS, remedy=remedy)
             _run("cmake", "--build", build, "--target", "shardbusd", "--parallel", "2",
                  remedy=remedy)
-            (build / "complete").touch()
+            complete.touch()
         _run(build / "bin/shardbusd", "--version",
              remedy=f"The cached broker does not start. Delete {build} to rebuild it.")
         return build / "bin/shardbusd"

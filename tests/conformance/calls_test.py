@@ -1,4 +1,4 @@
-"""The features of lib/docs/calls.md, in each language that has a worker."""
+"""The features of lib/docs/entities/calls.md, in each language that has a worker."""
 
 import concurrent.futures
 import importlib

@@ -32,6 +32,16 @@ def test_a_reminder_fires_after_a_crash_and_a_day(runners, language):
         assert (sink.ask(GET), stored.ask(GET), plain.ask(NOW)) == (40, 5, start + DAY_MS)
 
 
+def test_the_clock_can_start_in_the_past(runners, language):
+    with Stage(runners, "--testing", "--builtin-types=false") as stage:
+        with pytest.raises(Exception, match="1970 to 2159"):
+            control(stage, "test_start_at", {"ms": -1})
+        assert control(stage, "test_start_at", {"ms": DAY_MS}) == DAY_MS
+        assert stage.entity(language).ask(NOW) == DAY_MS
+        with pytest.raises(Exception, match="before hosting a type"):
+            control(stage, "test_start_at", {"ms": 0})
+
+
 def test_any_other_node_has_the_wall_clock_and_no_controls(runners, language):
     with Stage(runners) as stage:
         assert time.time() - 1 < stage.entity(language).ask(NOW) / 1000 < time.time() + 1

@@ -232,6 +232,10 @@ def test_a_query_filters_sorts_and_pages_lazily(app, tap):
     assert items(app.query(where=[["total", "=", 3]])) == rows(e=3)
     assert items(app.query(where=[["at", ">=", 2], ["total", "<", 5]], order_by="total",
                            descending=True)) == rows(a=4, e=3, b=2)
+    assert items(app.query(where=[["total", "in", [2, 5, 9]]])) == rows(b=2, c=5)
+    assert items(app.query(order_by="total", page_size=2, limit=3)) == rows(d=1, b=2, e=3)
+    assert items(app.query(limit=1)) == rows(a=4)
+    assert msgpack.unpackb(sent(tap, ASK, "$node")[-1][-1])["limit"] == 1
     assert error(app.query(where=[["total", "~", 1]])) == "invalid_argument"
     assert error(app.query(page_size=1001)) == "invalid_argument"
     app.add("\xff", 1)

@@ -1,4 +1,4 @@
-"""The value model of lib/docs/values.md: what each language stores, every language recovers."""
+"""What each language stores, every language recovers (lib/docs/entities/values.md)."""
 
 import contextlib
 

@@ -21,6 +21,11 @@ def expect(subject, found, expected):
         raise Mismatch(subject, found, expected)
 
 
+def as_shown_in(seen, whole):
+    """For a reply that either release may have given."""
+    return whole.hidden() if getattr(seen, "extra", None) is None else whole
+
+
 class Audit:
     """It reads the store, and sends the entity nothing unless it is told to watch."""
 
@@ -61,8 +66,16 @@ class Audit:
         expect("stored state", stored_value(row), stored.value)
         names = {reminder["name"].decode() for reminder in row["reminders"]}
         expect("reminders", names - self.optional_reminders, stored.reminders)
-        if self._watch:
-            self._eventually("watched value", lambda: self._watched[-1:], [self._oracle.value])
+        if self._watch and not self._oracle.is_stranded:  # then its read waits for the rollout
+            self._eventually("watched value", self._stale_watch, None)
+
+    def _stale_watch(self):
+        last = self._watched[-1] if self._watched else "nothing"
+        whole = self._oracle.whole
+        return None if last == as_shown_in(last, whole) else f"{last} instead of {whole}"
+
+    def check_waiting(self):
+        self._eventually("waiting", lambda: bool(self._deployment.waiting(self._type)), True)
 
     def check_revision(self, reply):
         if self._oracle.stored.value:
@@ -96,9 +109,10 @@ class Audit:
     def check_watched_order(self):
         remaining = self._oracle.shown[self._watched_from:]
         for value in self._watched:
-            if value not in remaining:
-                raise Mismatch("watched value", value, f"one of {remaining}")
-            del remaining[:remaining.index(value)]
+            allowed = [as_shown_in(value, whole) for whole in remaining]
+            if value not in allowed:
+                raise Mismatch("watched value", value, f"one of {allowed}")
+            del remaining[:allowed.index(value)]
 
     def close(self):
         if self._watch:

@@ -24,7 +24,8 @@ class Deployment(contextlib.ExitStack):
         options = dict.fromkeys(history.options for history in histories)
         self.types = {one: f"model{number}" for number, one in enumerate(options)}
         self._place = {"cluster": folder.name, "store": store or f"sqlite:{folder}/store.db"}
-        self._disruptions = iter(histories[0].disruptions)
+        self._disruptions = iter(histories[0].completed().disruptions)
+        self._release = 1
         self._labels = (f"host{number}" for number in itertools.count())
         self._worker, self._moving, self._claims = next(self._labels), (), {}
         self._queries = threading.Semaphore(8)  # a node refuses too many at once
@@ -49,7 +50,7 @@ class Deployment(contextlib.ExitStack):
         assert self._host().result(PATIENCE) == {}
 
     def _host(self):
-        specs = [type_spec(name, options) for options, name in self.types.items()]
+        specs = [type_spec(name, options, self._release) for options, name in self.types.items()]
         return self.runner.start("host", worker=self._worker, node_name=self._worker,
                                  addresses=[self._node.address], timeout_ms=PATIENCE * 1000,
                                  model=[*specs, type_spec(RECEIVER, ())], **self._place)
@@ -59,12 +60,17 @@ class Deployment(contextlib.ExitStack):
         old, self._worker = self._worker, next(self._labels)
         hosted = self._host()
         if embeds_node(self._language):
-            wait_until(lambda: hosted.done() or self._ask_node("status")["moves_open"], "a move")
+            wait_until(lambda: hosted.done() or self._has_open_moves(), "a move")
             yield
         assert hosted.result(PATIENCE) == {}
         stopped = self.runner.start("stop", worker=old, timeout_ms=PATIENCE * 1000)
         yield
         assert stopped.result(PATIENCE) == {}
+
+    def _has_open_moves(self):
+        """Only the coordinator knows, and after a restart that is no longer the broker."""
+        coordinator = self._ask_node("status")["coordinator"]
+        return coordinator and self._ask_node("status", node=coordinator)["moves_open"]
 
     def _restart(self):
         """Yields once the broker is stopping, since that too ends only when the handlers do."""
@@ -79,7 +85,8 @@ class Deployment(contextlib.ExitStack):
 
     def _disrupt(self):
         if (disruption := next(self._disruptions)) != "kill":
-            self._moving = self._move() if disruption == "move" else self._restart()
+            self._release = {"roll_out": 2, "roll_back": 1}.get(disruption, self._release)
+            self._moving = self._restart() if disruption == "restart" else self._move()
             next(self._moving)
             return
         self.runner.kill()
@@ -91,8 +98,8 @@ class Deployment(contextlib.ExitStack):
         """Under a limit, only one handler of a type waits for a disruption."""
         return self._claims.setdefault(type_name, claimant) == claimant
 
-    def _ask_node(self, method, payload=None):
-        return self.client.entity("$node", "").ask(method, payload, PATIENCE)
+    def _ask_node(self, method, payload=None, node=""):
+        return self.client.entity("$node", node).ask(method, payload, PATIENCE)
 
     def _read_store(self, method, query):
         with self._queries:
@@ -108,6 +115,12 @@ class Deployment(contextlib.ExitStack):
     def views(self, type_name):
         with self._queries:
             return {row.id: row.view for row in self.client.query(type_name, timeout=PATIENCE)}
+
+    def waiting(self, type_name):
+        """Only the node that hosts the type knows what waits for a release."""
+        node = self._worker if embeds_node(self._language) else ""
+        with self._queries:
+            return self._ask_node("releases", {"type": type_name}, node)["types"][0]["waiting"]
 
     def dead_letters(self):
         return self._read_store("store_dead_letters", {"after": 0, "limit": 10})

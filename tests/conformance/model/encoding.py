@@ -2,6 +2,7 @@
 
 import msgpack
 
+from .history import OPENINGS
 from .oracle import Value, hook_script, tick_script
 
 RECEIVER = "receiver"
@@ -38,28 +39,42 @@ def gate_name(call, index):
 
 def payload(options, script, receiver, call=""):
     return [_encoded(options, step, receiver, gate_name(call, index))
-            for index, step in enumerate(script)]
+            for index, step in enumerate(script) if step.do not in OPENINGS]
 
 
-def type_spec(name, options):
+def message(options, method, script, receiver, call):
+    """Returns the method and the payload that make the entity perform the script."""
+    steps = payload(options, script, receiver, call)
+    if not script or script[0].do not in OPENINGS:
+        return method, steps
+    do, name, amount = script[0]
+    bonus = {"bonus": amount or None} if amount or name == "nil" else {}
+    return "added" if do == "method" else "perform", {"steps": steps, **bonus}
+
+
+def type_spec(name, options, release=1):
     hook = [_step("unless", "born", steps=payload(options, hook_script(options), name))]
     return {"type": name, "persistence": "events" if "events" in options else "state",
             "snapshot_every": 3 * ("snapshots" in options),
             "max_concurrency": LIMIT * ("limit" in options),
             "on_activate": hook if "on_activate" in options else None,
             "on_deactivate": [] if "on_deactivate" in options else None,
-            **{flag: flag in options for flag in ("map", "view", "random", "coalesce")}}
+            "release": release if "releases" in options else 1,
+            **{flag: flag in options
+               for flag in ("map", "view", "random", "coalesce", "define", "new_event")}}
 
 
 def value_of(state):
     items = (state["items"] or {}).items()
-    return Value(state["total"], frozenset((key.rstrip("."), amount) for key, amount in items))
+    return Value(state["total"], frozenset((key.rstrip("."), amount) for key, amount in items),
+                 state.get("extra"))
 
 
 def stored_value(row):
     """Recovers the answer of `store_state` without a package."""
-    value = value_of(msgpack.unpackb(row["state"])) if row["has_state"] else None
+    value = value_of({"extra": 0, **msgpack.unpackb(row["state"])}) if row["has_state"] else None
     for stored in row["events"]:
-        event = msgpack.unpackb(stored["event"])
-        value = (value or Value()).changed(event["key"].rstrip("."), event["amount"])
+        event, value = msgpack.unpackb(stored["event"]), value or Value()
+        value = (value.marked(event["mark"]) if event.get("mark")
+                 else value.applied(event["key"].rstrip("."), event["amount"]))
     return value

@@ -4,9 +4,9 @@ import contextlib
 import time
 from typing import NamedTuple
 
-from .audit import Audit, expect
-from .encoding import gate_name, payload, value_of
-from .history import DISRUPTIONS, Action, Step
+from .audit import Audit, as_shown_in, expect
+from .encoding import gate_name, message, value_of
+from .history import ADDITIONS, DISRUPTIONS, ROLLS, Action, Step
 from .oracle import ERRORS, Oracle, Outcome, write_step
 
 INTERRUPTIONS = {"cancel": "Cancelled", "kill": "UnknownOutcome"}
@@ -38,14 +38,18 @@ class Playback:
         self.oracle = Oracle(history.options)
         self._audit = Audit(deployment, (self.type, entity_id), self.oracle)
         self._tasks, self._silent, self._last, self._barriers = [], [], None, []
+        self._held = []  # the gate and script of each stored tell that waits for the rollout
         self.failure, self.played = None, 0
 
     def run(self):
         deployment = self._deployment
         barriers = (deployment.before, deployment.during, deployment.after)
         try:
-            for action in (*self.history.actions, Action("end")):
+            for action in (*self.history.completed().actions, Action("end")):
                 self._barriers = list(barriers) if action.do in DISRUPTIONS else []
+                if action.do == "roll_out":  # also after a failure, or they would hold up others
+                    for gate, _ in self._held:
+                        deployment.runner.call("open", name=gate)
                 if not self.failure:
                     self.played += 1
                     self._try(action, f"{self._id}.{self.played}")
@@ -62,7 +66,10 @@ class Playback:
 
     def _try(self, action, name):
         try:
-            getattr(self, f"_{action.do}")(action, name)
+            if not self.oracle.is_stranded or action.do == "hold":
+                getattr(self, f"_{action.do}")(action, name)
+            elif action.do in DISRUPTIONS:
+                getattr(self, f"_{action.do}")(Action(action.do), name)
             self._audit.check_store()
         except Exception as error:
             self.failure = error
@@ -70,10 +77,18 @@ class Playback:
                 for index in range(len(action.script)):
                     self._deployment.runner.start("open", name=gate_name(name, index))
 
+    def _message(self, method, script, name):
+        return message(self.history.options, method, script, self._id, name)
+
     def _start(self, method, script=(), name=None, with_id=True):
-        steps = payload(self.history.options, script, self._id, name)
-        return self._entity.ask_future(method, steps, 3 * self._deployment.patience,
+        return self._entity.ask_future(*self._message(method, script, name),
+                                       3 * self._deployment.patience,
                                        name if with_id and method != "read" else None)
+
+    def _store(self, script, name):
+        for _ in range(2):  # the repeat must have no effect
+            self._entity.enqueue(*self._message("run", script, name), self._deployment.patience,
+                                 name)
 
     def _await(self, event, gate):
         self._deployment.runner.take_event(self._deployment.patience, event=event, name=gate)
@@ -83,12 +98,11 @@ class Playback:
         outcome = self.oracle.write(action.script, INTERRUPTIONS.get(action.do))
         steps = {gate_name(name, index): step for index, step in enumerate(outcome.reached)}
         if action.do == "send":
-            self._entity.tell(method, payload(self.history.options, action.script, self._id, name))
+            self._entity.tell(*self._message(method, action.script, name))
             answer = self._start("read")
         elif action.do == "enqueue":
-            message, answer = payload(self.history.options, action.script, self._id, name), None
-            for _ in range(2):  # the repeat must have no effect
-                self._entity.enqueue(method, message, self._deployment.patience, name)
+            self._store(action.script, name)
+            answer = None
         else:
             self._last = Call(name, method, action, outcome)
             answer = self._start(method, action.script, name)
@@ -99,16 +113,30 @@ class Playback:
             queued.append(answer)
         elif answer and outcome.answer != INTERRUPTIONS["cancel"]:
             self._audit.check_answer(answer, outcome.answer, not ticks)
-        for read in queued:  # a tick may run before or after them
-            seen = value_of(read.result())
-            self._audit.check_answer(
-                read, seen if ticks and seen == outcome.answer else self.oracle.value, not ticks)
+        for read in queued:
+            self._check_queued(read, action, outcome)
         if ticks:
             self._audit.check_store(after_tick=True)
         self._tasks += [Task(gate, step, isinstance(outcome.answer, str), erasures)
                         for gate, step in steps.items() if step.do == "task"]
 
     _send = _enqueue = _ask
+
+    def _check_queued(self, read, action, outcome):
+        """A tick may run before or after the read. During a roll, either release may answer it."""
+        seen, ticks = value_of(read.result()), action.has("timer", "due_reminder")
+        before, after = outcome.answer, self.oracle.value
+        if action.do in ROLLS and "releases" in self.history.options:
+            after = as_shown_in(seen, self.oracle.whole)
+            before = outcome.whole and as_shown_in(seen, outcome.whole)
+        self._audit.check_answer(read, seen if ticks and seen == before else after, not ticks)
+
+    def _hold(self, action, name):
+        """Its last step is a wait, which shows that it has arrived."""
+        script = (*action.script, Step("wait"))
+        self._held.append((gate_name(name, len(action.script)), script))
+        self._store(script, name)
+        self._audit.check_waiting()
 
     def _cancel(self, action, name):
         self._ask(action, name, "cancellable")
@@ -126,7 +154,10 @@ class Playback:
             self._deployment.runner.call("open", name=gate)
             self._meet()
             return [self._start("read")]
-        reads = [self._start("read") for _ in range(2)]
+        # Held tells would race with the reads, and a stranded entity would keep them waiting.
+        unreadable = (action.do == "roll_out" and self._held
+                      or action.do == "roll_back" and self.oracle.stored.has_new_event)
+        reads = [self._start("read") for _ in range(0 if unreadable else 2)]
         if action.do == "cancel":
             answer.cancel()
             self._await("signalled", gate)
@@ -158,7 +189,7 @@ class Playback:
             gates |= {gate_name(own, index): step for index, step in enumerate(outcome.reached)
                       if step.do == "wait"}
             if call.do == "send":
-                self._entity.tell("run", payload(self.history.options, call.script, self._id, own))
+                self._entity.tell(*self._message("run", call.script, own))
                 continue
             method, with_id = "read" if call.do == "read" else "run", first.name == "with_id"
             answers.append((self._start(method, call.script, own, with_id), outcome.answer))
@@ -182,6 +213,8 @@ class Playback:
         name, method, action, outcome = self._last
         if outcome.answer == ERRORS["refuse"] and action.has("task", "wait"):
             return  # a refusal is not stored, so it would run again with gates that are used up
+        if action.has(*ADDITIONS) and self.oracle.stage.rolled_back:
+            return  # it may wait for the rollout
         if outcome.answer not in INTERRUPTIONS.values():
             answer = self._start(method, action.script, name)
             self._audit.check_answer(answer, outcome.answer, is_current=False)
@@ -207,6 +240,23 @@ class Playback:
             self._ask(action, name)
 
     _restart = _move
+
+    def _roll(self, action, name):
+        self._move(action, name)
+        while self._barriers:
+            self._meet()
+        self.oracle.stage = self.oracle.stage.after(action)
+
+    _roll_back = _roll
+
+    def _roll_out(self, action, name):
+        self._roll(action, name)
+        held, self._held = self._held, []
+        for gate, script in held:
+            self._await("waiting", gate)
+            self.oracle.write(script)
+        if held:
+            self._read(Action("read"), name)
 
     def _kill(self, action, name):
         self._move(action, name)

@@ -2,8 +2,6 @@
 
 import itertools
 
-from .history import is_valid
-
 
 def _without_each(items):
     return [items[:index] + items[index + 1:] for index in range(len(items))]
@@ -22,9 +20,8 @@ def _smaller(history):
     candidates = [history._replace(actions=one) for one in lists]
     for name in sorted(options):
         candidates += [history._replace(options=fewer)
-                       for fewer in (options - {name}, options & {name, "events"})]
-    return [one for one in dict.fromkeys(candidates)
-            if one.size < history.size and all(is_valid(one.options, a) for a in one.actions)]
+                       for fewer in (options - {name}, options & {name, "events", "releases"})]
+    return [one for one in dict.fromkeys(candidates) if one.size < history.size and one.is_valid()]
 
 
 def subject(failure):

@@ -20,6 +20,11 @@ class Changed:
     amount: int
 
 
+@dataclass
+class Marked:
+    mark: int
+
+
 class Model:
     def __init__(self, ctx: shardbus.Context) -> None:
         self.ctx = ctx
@@ -32,8 +37,10 @@ class Model:
 
     async def run(self, steps: Steps) -> dict[str, Any]:
         await self._perform_all(steps)
-        return {"total": self.state.total, "items": dict(self.state.items),
-                "token": self.state.token, "revision": self.ctx.revision}
+        return {**vars(self.state), "items": dict(self.state.items), "revision": self.ctx.revision}
+
+    async def perform(self, steps: Steps) -> dict[str, Any]:
+        return await self.run(steps)
 
     @shardbus.cancellable
     async def cancellable(self, steps: Steps) -> dict[str, Any]:
@@ -91,6 +98,53 @@ class Model:
                 await self._perform(**step)
 
 
+class SecondModel(Model):
+    """The second release of a type that stores its state."""
+
+    async def perform(self, steps: Steps, bonus: int | None = None) -> dict[str, Any]:
+        if bonus:
+            self._add(bonus)
+        return await self.run(steps)
+
+    async def added(self, steps: Steps, bonus: int) -> dict[str, Any]:
+        return await self.perform(steps, bonus)
+
+    def _add(self, amount: int) -> None:
+        self._mark(amount)
+
+    def _mark(self, amount: int) -> None:
+        self.state.extra = (self.state.extra * 7 + amount) % 1000003 + 1
+
+
+class SecondWithEvents(SecondModel):
+    def apply(self, event: Changed) -> None:
+        super().apply(event)
+        if self.state.extra or event.key == "added":
+            self._mark(event.amount)
+
+    def _add(self, amount: int) -> None:
+        self.ctx.emit(Changed("added", amount))
+
+
+class SecondWithNewEvent(SecondWithEvents):
+    def apply(self, event: Changed | Marked) -> None:
+        if isinstance(event, Marked):
+            self._mark(event.mark)
+        else:
+            super().apply(event)
+
+    def _add(self, amount: int) -> None:
+        self.ctx.emit(Marked(amount))
+
+
+def _base(spec: dict[str, Any]) -> type:
+    if spec["release"] == 1:
+        return Model
+    if spec["persistence"] == "state":
+        return SecondModel
+    return SecondWithNewEvent if spec["new_event"] else SecondWithEvents
+
+
 def _hook(steps: Steps) -> Any:
     async def hook(self: Model) -> None:
         await self._perform_all(steps)
@@ -100,7 +154,8 @@ def _hook(steps: Steps) -> Any:
 def model_type(spec: dict[str, Any]) -> type:
     items = shardbus.Map if spec["map"] else dict
     token = (lambda: str(uuid.uuid4())) if spec["random"] else str
-    state = make_dataclass("State", [("total", int, 0),
+    added = [("extra", int, 0)] if spec["release"] == 2 else []
+    state = make_dataclass("State", [("total", int, 0), *added,
                                      ("items", items[str, int], field(default_factory=items)),
                                      ("token", str, field(default_factory=token))])
 
@@ -115,4 +170,5 @@ def model_type(spec: dict[str, Any]) -> type:
     options = {name: spec[name] for name in ("persistence", "snapshot_every", "view")}
     if spec["max_concurrency"]:
         options["max_concurrency"] = spec["max_concurrency"]
-    return shardbus.host(spec["type"], shards=2, **options)(type("Model", (Model,), members))
+    declare = shardbus.define if spec["define"] else shardbus.host
+    return declare(spec["type"], shards=2, **options)(type("Model", (_base(spec),), members))
