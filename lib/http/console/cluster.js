@@ -4,6 +4,8 @@ import { Allocation } from "./allocation.js";
 import { get } from "./api.js";
 import { joinReports } from "./application.js";
 import { LetterPages } from "./letter_pages.js";
+import { ReleaseDifferences } from "./release_differences.js";
+import { joinReleases } from "./release_report.js";
 import { Survey } from "./survey.js";
 import { showName } from "./text.js";
 
@@ -16,6 +18,8 @@ export class Cluster {
   allocation = new Allocation();
   survey = new Survey();
   application = joinReports([], this.survey.reports);
+  releases = joinReleases([], this.survey.reports);
+  differences = new ReleaseDifferences();
   letters = new LetterPages();
   /** Of how many shards the load is requested. */
   shardsWanted = 256;
@@ -32,6 +36,8 @@ export class Cluster {
       (await get("workers")).unhosted.map(showName), joined);
     this.access = poller.feed(10000, () => get("access"));
     poller.feed(2000, () => this.#askMembers(), joined);
+    poller.feed(1000, () => this.differences.refresh(this.releases.rows), () =>
+      this.joined && this.differences.isStale(this.releases.rows));
     poller.feed(200, () => this.letters.refresh(this.storeNode, this.application.lettersMade), () =>
       this.joined && this.storeNode !== "" && this.letters.isStale(this.application.lettersMade));
   }
@@ -66,7 +72,9 @@ export class Cluster {
 
   async #askMembers() {
     await this.survey.refresh(this.members, this.unreachable);
-    this.application = joinReports(this.members.map(({ name }) => name), this.survey.reports);
+    const names = this.members.map(({ name }) => name);
+    this.application = joinReports(names, this.survey.reports);
+    this.releases = joinReleases(names, this.survey.reports);
   }
 
   async #readTraffic() {

@@ -2,6 +2,7 @@
 
 import { find } from "./dom.js";
 import { number, percent } from "./format.js";
+import { withAvailableRemedy } from "./remedies.js";
 import { Table } from "./table.js";
 import { showName, showText } from "./text.js";
 
@@ -51,9 +52,10 @@ export class HotKeysPanel {
   }
 
   /** @param {Cluster} cluster */
-  show({ traffic: { value: traffic } }) {
+  show({ traffic: { value: traffic }, application: { workers } }) {
+    const keys = traffic?.keys.map((key) => withAvailableRemedy(key, workers)) ?? [];
     if (!traffic) this.#table.show([], "No traffic figures yet.");
     else if (traffic.rate === 0) this.#table.show([], "No messages in the last 5 s.");
-    else this.#table.show(traffic.keys, "No key stands out.");
+    else this.#table.show(keys, "No key stands out.");
   }
 }

@@ -3,6 +3,7 @@
 import { Cluster } from "./cluster.js";
 import { DeadLettersPanel } from "./dead_letters.js";
 import { find } from "./dom.js";
+import { EntitiesPanel } from "./entities.js";
 import { FailuresPanel } from "./failures.js";
 import { Header } from "./header.js";
 import { HotKeysPanel } from "./hot_keys.js";
@@ -12,6 +13,7 @@ import { MembersPanel } from "./members.js";
 import { MethodsPanel } from "./methods.js";
 import { MovesPanel } from "./moves.js";
 import { Poller } from "./poller.js";
+import { ReleasesPanel } from "./releases.js";
 import { ShardMapPanel } from "./shard_map.js";
 import { SkewPanels } from "./skew.js";
 import { StorePanel } from "./store.js";
@@ -37,6 +39,7 @@ const panels = [
   new HotKeysPanel(lookup.open.bind(lookup), showShard),
   new LatencyPanel(),
   new WorkersPanel(),
+  new ReleasesPanel(),
   new MethodsPanel(),
   new FailuresPanel(),
   new DeadLettersPanel(cluster.letters, lookup.open.bind(lookup)),
@@ -44,6 +47,7 @@ const panels = [
   new MovesPanel(showShard),
   new StorePanel(),
   lookup,
+  new EntitiesPanel(lookup.open.bind(lookup)),
 ];
 
 function draw() {

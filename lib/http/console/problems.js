@@ -5,11 +5,18 @@ import { duration, number, plural, some } from "./format.js";
 import { showName, showText } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
-/** @import {Notice} from "./types.js" */
+/** @import {Notice, Workers} from "./types.js" */
 
 // `shardbusctl status` has the same limits.
 const RECENT_FAILURE_MS = 60000;
 const OLD_OUTBOX_MS = 60000;
+
+/** An older member does not name what is needed. @param {Workers["waiting"][number]} wait */
+function whyOf({ why, needs, release }) {
+  if (needs === undefined) return showText(why);
+  const remedy = release ? `run release ${release} again, or retire it` : "start one that has it";
+  return `no host has ${showText(needs)}; ${remedy}`;
+}
 
 /** @param {Cluster} cluster @returns {Generator<Notice>} */
 export function* problemsOf({ unhosted, survey, application, letters }) {
@@ -24,7 +31,7 @@ export function* problemsOf({ unhosted, survey, application, letters }) {
   }
   if (waiting.length > 0) {
     const count = waiting.reduce((sum, one) => sum + one.entities, 0);
-    const reasons = new Set(waiting.map(({ type, why }) => `${showName(type)} (${showText(why)})`));
+    const reasons = new Set(waiting.map((one) => `${showName(one.type)} (${whyOf(one)})`));
     const text = `${number(count)} ${count === 1 ? "entity waits" : "entities wait"} ` +
       `for a worker: ${some([...reasons])}.`;
     yield { topic: "waiting", tone: "bad", text };

@@ -3,9 +3,10 @@
 import { ApiError, get, reasonOf } from "./api.js";
 
 /** @import {Failure, Latency, Member, Status, StoreStatus, Workers} from "./types.js" */
+/** @import {TypeReleases} from "./types.js" */
 /**
  * @typedef {{status?: Status, store?: StoreStatus, workers?: Workers, failures?: Failure[],
- *   latency?: Latency[], error?: string}} Report
+ *   latency?: Latency[], releases?: TypeReleases[], error?: string}} Report
  */
 
 const MEMBERS_PER_ROUND = 10;
@@ -32,23 +33,31 @@ export class Survey {
   }
 }
 
-/** A member of an older release reports nothing. @param {string} node */
-async function askAboutHandlers(node) {
-  try {
-    const workers = await get("workers", { node });
-    const failures = workers.failures.length > 0 ? await get("failures", { node }) : [];
-    return { workers, failures, latency: await get("latency", { node, limit: SLOWEST_SHARDS }) };
-  } catch (error) {
-    if (error instanceof ApiError && error.code === "no_such_method") return {};
-    throw error;
-  }
+/** An older member lacks some methods, and then reports nothing. @param {unknown} error */
+function nothingIfOlder(error) {
+  if (error instanceof ApiError && error.code === "no_such_method") return {};
+  throw error;
 }
+
+/** @param {string} node */
+async function askAboutHandlers(node) {
+  const workers = await get("workers", { node });
+  const failures = workers.failures.length > 0 ? await get("failures", { node }) : [];
+  return { workers, failures, latency: await get("latency", { node, limit: SLOWEST_SHARDS }) };
+}
+
+/** @param {string} node */
+const askAboutReleases = async (node) => ({ releases: (await get("releases", { node })).types });
 
 /** @param {string} node @returns {Promise<Report>} */
 async function ask(node) {
   try {
     const status = await get("status", { node });
-    const report = { status, ...await askAboutHandlers(node) };
+    const report = {
+      status,
+      ...await askAboutHandlers(node).catch(nothingIfOlder),
+      ...await askAboutReleases(node).catch(nothingIfOlder),
+    };
     // Only a node with a store has this gauge; any other refuses store_status.
     if (!("leases" in status.counters)) return report;
     return { ...report, store: await get("store_status", { node }) };

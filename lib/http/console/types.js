@@ -51,7 +51,7 @@
  *   errors: number, rate: number, slots?: [number, number][],
  *   types: {type: Bytes, version: number | null, shards: number}[]}} Worker
  * @typedef {{workers: Worker[], unhosted: Bytes[], failures: unknown[], dead_letters: number,
- *   waiting: {type: Bytes, entities: number, why: Bytes}[],
+ *   waiting: {type: Bytes, entities: number, why: Bytes, needs?: Bytes, release?: number | null}[],
  *   outbox_oldest_ms: number | null, methods?: MethodLoad[]}} Workers
  * @typedef {{type: Bytes, method: Bytes, calls: number, wait_seconds: number,
  *   slot_seconds: number, refusals: number}} MethodLoad
@@ -60,11 +60,21 @@
  * @typedef {{number: string, time_ms: number, sender_type: Bytes, sender_id: Bytes, type: Bytes,
  *   id: Bytes, method: Bytes, error: string, text?: Bytes, payload?: string}} Letter
  * @typedef {{letters: Letter[], next: string | null}} LetterPage
+ * @typedef {{id: Bytes, view: string}} EntityRow
+ * @typedef {{rows: EntityRow[], next: string | null}} EntityPage
+ *
+ * @typedef {{text: Bytes, effect: string}} Difference
+ * @typedef {{number: number, release: string, version: number, since_ms: number, retired: boolean,
+ *   running: boolean, hosts: number, differences?: Difference[],
+ *   more_differences?: number}} Release
+ * @typedef {{type: Bytes, stored: boolean, releases: Release[],
+ *   waiting: {needs: Bytes, number: number | null, entities: number}[]}} TypeReleases
  *
  * @typedef {{status: Status, members: Member[], owners: Owners, traffic: Traffic, moves: Moves,
  *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity, state: Stored,
  *   workers: Workers, failures: Failure[], dead_letters: LetterPage, latency: Latency[],
- *   access: {admin: boolean}, database_plan: Moves["databases"]}} Replies
+ *   access: {admin: boolean}, database_plan: Moves["databases"], entities: EntityPage,
+ *   releases: {types: TypeReleases[]}}} Replies
  */
 
 export {};
