@@ -1,7 +1,7 @@
 // The entity types that every shardbusd hosts, so that a broker is useful alone: echo, counter, kv.
 //
-// They use the public API only, as an example for own types. bin/docs/shardbusctl.md describes the
-// methods.
+// They use the public API only, as an example for own types. lib/docs/observe/shardbusctl.md
+// describes the methods.
 #pragma once
 
 #include <shardbus/node.hpp>

@@ -211,6 +211,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   apply_source(read_environment(environment), config);
   if (!config.request.file.empty()) apply_source(read_file(config.request.file), config);
   apply_source(flags, config);
+  if (!config.request.file.empty()) config.options.deployment.private_files = {config.request.file};
   prepare_testing(config);
   check_together(config);
   check_stores(config);

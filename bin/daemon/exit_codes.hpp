@@ -1,4 +1,4 @@
-// How shardbusd ends. Supervisors act on these numbers; bin/docs/running.md explains them.
+// How shardbusd ends. Supervisors act on these numbers; lib/docs/deploy/running.md explains them.
 #pragma once
 
 #include <array>

@@ -36,8 +36,12 @@ std::vector<Option> gateway_options() {
        "How long a request to the gateway may take to arrive.", 100, kHourMs},
       {"gateway_idle_timeout", [](O& o) -> Field { return &o.gateway.idle_timeout; },
        "How long the gateway keeps a client that neither sends nor reads.", 100, kHourMs},
-      {"gateway_linger", [](O& o) -> Field { return &o.gateway_linger; },
+      {"gateway_linger", [](O& o) -> Field { return &o.deployment.linger; },
        "How long a stopping gateway waits for a request on its idle connections.", 1, kHourMs},
+      {"gateway_trusted_proxy", [](O& o) -> Field { return &o.deployment.trusted_proxies; },
+       "Addresses or networks of proxies whose X-Forwarded headers the gateway believes.", 1, 64},
+      {"gateway_withhold_errors", [](O& o) -> Field { return &o.deployment.withhold_errors; },
+       "Log the text of every 500 instead of sending it, as for a defined type."},
   };
 }
 
@@ -80,11 +84,12 @@ std::vector<AddressProblem> check_gateway_options(const DaemonOptions& options) 
   if (gateway.access_file.empty() && !options.node.security.node_key.empty())
     return {{"gateway_listen", "needs access_file with tokens on a node with node_key"}};
   check_published(options, problems);
-  const shardbus::Status checked = shardbus::Gateway::check(gateway);
+  const shardbus::Status checked = shardbus::Gateway::check(gateway, options.deployment);
   if (checked) return problems;
   std::string field(checked.cause());
   std::istringstream lines(checked.text().substr((field + ": ").size()));
   if (field == "origins") field = "origin";
+  if (field == "trusted_proxies") field = "trusted_proxy";
   if (field == "tls") field = "tls_certificate";
   // The faults of access_file are reported under its own name.
   if (field == "access_file" && options.gateway.access_file.empty()) return problems;
@@ -96,7 +101,7 @@ std::vector<AddressProblem> check_gateway_options(const DaemonOptions& options) 
 
 shardbus::Status GatewayPort::start(const shardbus::Node& node, const DaemonOptions& options) {
   if (options.gateway.listen.empty()) return {};
-  auto started = shardbus::Gateway::start(node, effective_gateway(options), options.gateway_linger);
+  auto started = shardbus::Gateway::start(node, effective_gateway(options), options.deployment);
   if (!started) return started.error();
   gateway_ = std::make_shared<shardbus::Gateway>(std::move(*started));
   url_ = gateway_->url();

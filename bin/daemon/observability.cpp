@@ -42,7 +42,7 @@ struct Observability::Parts {
 shardbus::Status Observability::start_exporter(DaemonOptions& options) {
   if (options.otlp.endpoint.empty()) return {};
   options.otlp.log = options.node.log;
-  auto exporter = shardbus::OtlpExporter::start(options.otlp);
+  auto exporter = shardbus::OtlpExporter::start(options.otlp, options.otlp_resource);
   if (!exporter) return exporter.error();
   parts_->exporter = *exporter;
   options.node.tracing = {exporter->sink(),

@@ -1,5 +1,5 @@
 // What shardbusd can be told, as one table: the TOML file, the environment, the flags, --help,
-// --print-config and the table of bin/docs/configuration.md are all read off it.
+// --print-config and the table of lib/docs/deploy/configuration.md are all read off it.
 #pragma once
 
 #include <chrono>
@@ -34,7 +34,8 @@ struct DaemonOptions {
   std::string http_admin_token_file{};
   shardbus::TlsFiles http_tls{};
   shardbus::GatewayOptions gateway{.listen = ""};
-  shardbus::milliseconds gateway_linger = shardbus::kDefaultGatewayLinger;
+  shardbus::GatewayDeployment deployment{};
+  std::map<std::string, std::string> otlp_resource{};
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a

@@ -33,6 +33,7 @@ class OtelReader {
       : environment_(environment), config_(config) {}
 
   void read() {
+    read_resource();
     set_option("otlp_service_name", find("OTEL_SERVICE_NAME"));
     read_endpoint();
     read_headers();
@@ -97,6 +98,22 @@ class OtelReader {
       url += url.ends_with('/') ? "." : "/.";  // the root, to which no default path is appended
     }
     set_option("otlp_endpoint", endpoint);
+  }
+
+  // OTEL_SERVICE_NAME wins over a service.name here.
+  void read_resource() {
+    const OtelVariable list = find("OTEL_RESOURCE_ATTRIBUTES");
+    std::map<std::string, std::string> attributes;
+    for (const std::string& item : shardbus_tools::split_list(list.value)) {
+      const std::size_t equals = item.find('=');
+      if (equals == std::string::npos || equals == 0)
+        return ignore(list, "write NAME=VALUE,NAME=VALUE");
+      attributes[url_decoded(shardbus_tools::trimmed(item.substr(0, equals)))] =
+          url_decoded(shardbus_tools::trimmed(item.substr(equals + 1)));
+    }
+    if (const auto name = attributes.extract("service.name"))
+      set_option("otlp_service_name", {list.name, name.mapped()});
+    config_.options.otlp_resource = std::move(attributes);
   }
 
   void read_headers() {

@@ -26,6 +26,8 @@ set_source_files_properties(${console_source} PROPERTIES SKIP_UNITY_BUILD_INCLUS
 # What every request to the gateway passes is fully optimised.
 add_library(shardbus_gateway OBJECT gateway/admission.cpp gateway/from_json.cpp gateway/gateway.cpp
             gateway/origins.cpp gateway/problem.cpp gateway/query.cpp gateway/routes.cpp
+            gateway/negotiation.cpp gateway/proxies.cpp server/handshakes.cpp
+            server/request_head.cpp
             gateway/static_files.cpp gateway/streams.cpp gateway/to_json.cpp server/exchange.cpp
             server/graceful_close.cpp server/message.cpp server/server.cpp text.cpp
             ../core/access/policy.cpp ../wire/text.cpp)
@@ -35,6 +37,8 @@ shardbus_precompile(shardbus_gateway optimised)
 add_library(shardbus_http SHARED application_data.cpp collector.cpp console_api.cpp endpoint.cpp
             health.cpp metrics.cpp metrics_page.cpp node_queries.cpp otlp_encoding.cpp
             otlp_exporter.cpp preview.cpp server/listener.cpp server/tls.cpp
+            gateway/failures.cpp gateway/readiness.cpp openapi/document.cpp openapi/request.cpp
+            openapi/schemas.cpp
             token.cpp worker_metrics.cpp ../security/files.cpp ../security/key_text.cpp
             ../transport/endpoint.cpp ../transport/ip_address.cpp ${console_source}
             $<TARGET_OBJECTS:shardbus_gateway> $<TARGET_OBJECTS:shardbus_access_file>

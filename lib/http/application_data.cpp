@@ -1,6 +1,8 @@
 #include "http/application_data.hpp"
 
+#include "http/gateway/query.hpp"
 #include "http/preview.hpp"
+#include "http/text.hpp"
 #include "shardbus/codec.hpp"
 
 namespace shardbus::http {
@@ -36,7 +38,59 @@ Json stored_record(const msgpack::object& value) {
   }
 }
 
+struct ListedPage {
+  std::vector<std::pair<std::string, msgpack::object>> rows;
+  std::vector<std::string> ids;
+  std::optional<std::string> next;
+  MSGPACK_DEFINE_MAP(rows, ids, next)
+};
+
+// Without the parameters that select all entities.
+Target listing_of(const Target& request) {
+  Target listing;
+  listing.parameters.emplace("limit", "50");
+  for (const auto& [name, value] : request.parameters) {
+    if (name == "type" || (name == "descending" && value == "false")) continue;
+    for (std::string_view rest = value; !rest.empty();) {
+      const std::string_view line = take_until(rest, '\n');
+      if (line.find_first_not_of(" \r") != std::string_view::npos)
+        listing.parameters.emplace(name, line);
+    }
+  }
+  return listing;
+}
+
 }  // namespace
+
+Json ApplicationData::entities(const Target& request) const {
+  if (access_ != Access::admin)
+    throw ResultError({Errc::not_authorised, "stored entities need the admin token"});
+  const auto named = request.parameters.find("type");
+  const std::string type = named == request.parameters.end() ? "" : named->second;
+  const Target listing = listing_of(request);
+  const auto after = listing.parameters.find("after");
+  // A cursor of ids is an id, and is told apart by a sign that no hexadecimal digit is.
+  const bool continues_ids = after != listing.parameters.end() && after->second.starts_with('-');
+  Result<std::string> reply = Status(Errc::invalid_argument).with_cause(kCauseNoView);
+  if (!continues_ids) reply = node_.ask_packed("query", pack_query(type, listing).value());
+  const bool lists_ids = continues_ids || (!reply && reply.error().cause() == kCauseNoView &&
+                                           listing.parameters.size() == 1);
+  if (lists_ids) {
+    Json arguments = {{"type", type}, {"limit", 50}};
+    if (continues_ids) arguments["after"] = from_hex(after->second.substr(1)).value_or("");
+    std::string payload;
+    Json::to_msgpack(arguments, payload);
+    reply = node_.ask_packed("stored_ids", payload);
+  }
+  const msgpack::object_handle tree = msgpack::unpack(reply.value().data(), reply->size());
+  const auto page = tree.get().as<ListedPage>();
+  Json rows = Json::array();
+  for (const auto& [id, view] : page.rows)
+    rows.push_back({{"id", id}, {"view", preview(pack(view), kPayloadPreviewBytes)}});
+  for (const std::string& id : page.ids) rows.push_back({{"id", id}, {"view", ""}});
+  return {{"rows", rows},
+          {"next", page.next ? Json((lists_ids ? "-" : "") + to_hex(*page.next)) : Json()}};
+}
 
 Json ApplicationData::read_store(const std::string& method, const Json& arguments) const {
   const std::string bytes = node_.read_store(member_, method, arguments).value();

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "http/node_queries.hpp"
+#include "http/server/message.hpp"
 
 namespace shardbus::http {
 
@@ -23,6 +24,9 @@ class ApplicationData {
   [[nodiscard]] Json dead_letters(std::uint64_t after) const;
   // Errors: also not_authorised.
   [[nodiscard]] Json state(const std::string& type, const std::string& id) const;
+  // One page of views, or of ids if the type has no view and the query is plain. The parameters are
+  // those of the gateway, with one condition on each line of `where`. Errors: also not_authorised.
+  [[nodiscard]] Json entities(const Target& request) const;
 
  private:
   [[nodiscard]] Json read_store(const std::string& method, const Json& arguments) const;

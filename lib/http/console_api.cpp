@@ -12,9 +12,9 @@ namespace shardbus::http {
 namespace {
 
 // None of these changes anything, starts an entity or reveals its state.
-constexpr std::array<std::string_view, 11> kPassedQueries{
-    "status", "members", "owners",  "where",   "moves",        "history",
-    "stats",  "entity",  "workers", "latency", "database_plan"};
+constexpr std::array<std::string_view, 12> kPassedQueries{
+    "status", "members", "owners",  "where",   "moves",         "history",
+    "stats",  "entity",  "workers", "latency", "database_plan", "releases"};
 
 std::optional<std::string> parameter(const Target& request, const std::string& name) {
   const auto found = request.parameters.find(name);
@@ -98,6 +98,7 @@ Json run_query(const NodeQueries& node, const std::string& query, const Target& 
   if (query == "access") return {{"admin", access == Access::admin}};
   const ApplicationData data(node, name, access);
   if (query == "failures") return data.failures();
+  if (query == "entities") return data.entities(request);
   if (query == "dead_letters") {
     const std::string after = parameter(request, "after").value_or("0");
     return data.dead_letters(whole_number<std::uint64_t>("after", after, 10));

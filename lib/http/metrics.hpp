@@ -1,4 +1,4 @@
-// The content of /metrics. bin/docs/monitoring.md lists the names.
+// The content of /metrics. lib/docs/observe/monitoring.md lists the names.
 #pragma once
 
 #include <optional>

@@ -19,6 +19,10 @@ class NodeQueries {
   // An empty `node` is this one. Strings in the reply may be invalid UTF-8, and ids are binary.
   Result<Json> ask(const std::string& node, const std::string& method, const Json& arguments = {},
                    milliseconds timeout = kTimeout) const;
+  // The same for this node, with a packed payload and reply.
+  Result<std::string> ask_packed(std::string_view method, std::string_view payload) const {
+    return via_->ask_and_wait({"$node", "", method, payload}, kTimeout);
+  }
   // The packed result of a `store_` method, from all its parts. Errors: also too_large.
   Result<std::string> read_store(const std::string& node, const std::string& method,
                                  const Json& arguments) const;

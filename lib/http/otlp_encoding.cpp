@@ -81,13 +81,15 @@ void add_span(Message& to, const TraceSpan& span) {
   status.add_enum(otlp::code, otlp::kStatusError);
 }
 
-void add_node_spans(Message& to, const std::string& service, std::span<const TraceSpan> spans) {
+void add_node_spans(Message& to, const OtlpResource& given, std::span<const TraceSpan> spans) {
   Message out(to, otlp::resource_spans);
   {
     Message resource(out, otlp::resource);
-    add_attribute(resource, otlp::resource_attributes, "service.name", service);
-    add_attribute(resource, otlp::resource_attributes, "service.instance.id", spans[0].node);
-    add_attribute(resource, otlp::resource_attributes, "shardbus.cluster", spans[0].cluster);
+    OtlpResource attributes = given;
+    attributes.emplace("service.instance.id", spans[0].node);
+    attributes.emplace("shardbus.cluster", spans[0].cluster);
+    for (const auto& [name, value] : attributes)
+      add_attribute(resource, otlp::resource_attributes, as_utf8(name).c_str(), value);
   }
   Message scoped(out, otlp::scope_spans);
   {
@@ -101,14 +103,14 @@ void add_node_spans(Message& to, const std::string& service, std::span<const Tra
 }  // namespace
 
 // Several nodes of one process may share an exporter.
-std::string encode_otlp(const std::string& service_name, std::span<const TraceSpan> spans) {
+std::string encode_otlp(const OtlpResource& given, std::span<const TraceSpan> spans) {
   std::string bytes;
   Message request(bytes);
   while (!spans.empty()) {
     const auto other = std::ranges::find_if(spans, [&](const TraceSpan& span) {
       return span.node != spans[0].node || span.cluster != spans[0].cluster;
     });
-    add_node_spans(request, service_name, {spans.begin(), other});
+    add_node_spans(request, given, {spans.begin(), other});
     spans = {other, spans.end()};
   }
   return bytes;

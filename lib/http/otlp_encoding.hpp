@@ -1,6 +1,7 @@
 // Spans as an OTLP ExportTraceServiceRequest.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 
@@ -8,6 +9,8 @@
 
 namespace shardbus::http {
 
-std::string encode_otlp(const std::string& service_name, std::span<const TraceSpan> spans);
+using OtlpResource = std::map<std::string, std::string>;
+
+std::string encode_otlp(const OtlpResource& given, std::span<const TraceSpan> spans);
 
 }  // namespace shardbus::http

@@ -33,7 +33,8 @@ constexpr milliseconds kFinalFlush{1000};
 // than the exporter lives.
 class SpanQueue {
  public:
-  explicit SpanQueue(OtlpOptions options) : options_(std::move(options)) {}
+  SpanQueue(OtlpOptions options, http::OtlpResource resource)
+      : options_(std::move(options)), resource_(std::move(resource)) {}
 
   void push(TraceSpan span) {
     const std::size_t bytes = sizeof span + span.tracestate.size() + span.id.size() +
@@ -82,8 +83,7 @@ class SpanQueue {
   void send(http::Collector& collector, std::span<const TraceSpan> spans) {
     while (!spans.empty()) {
       const auto batch = spans.first(std::min(spans.size(), kBatchSpans));
-      const http::ExportOutcome outcome =
-          deliver(collector, http::encode_otlp(options_.service_name, batch));
+      const http::ExportOutcome outcome = deliver(collector, http::encode_otlp(resource_, batch));
       if (!outcome.failure.empty()) break;
       const std::uint64_t rejected = std::min<std::uint64_t>(outcome.rejected, batch.size());
       dropped += rejected;
@@ -128,6 +128,7 @@ class SpanQueue {
   }
 
   OtlpOptions options_;
+  const http::OtlpResource resource_;
   std::mutex mutex_;  // guards the rest, and the log
   std::condition_variable signal_;
   std::vector<TraceSpan> spans_;
@@ -143,8 +144,8 @@ class SpanQueue {
 
 class OtlpExporter::Impl : public transport::OwningProcess {
  public:
-  Impl(http::Collector collector, OtlpOptions options)
-      : queue(std::make_shared<SpanQueue>(std::move(options))),
+  Impl(http::Collector collector, OtlpOptions options, http::OtlpResource resource)
+      : queue(std::make_shared<SpanQueue>(std::move(options), std::move(resource))),
         thread_(transport::start_thread(
             "sb-otlp", [spans = queue, to = std::move(collector)]() mutable { spans->run(to); })) {}
   ~Impl() { queue->close() ? thread_.join() : thread_.detach(); }
@@ -158,6 +159,11 @@ class OtlpExporter::Impl : public transport::OwningProcess {
 };
 
 Result<OtlpExporter> OtlpExporter::start(OtlpOptions options) {
+  return start(std::move(options), {});
+}
+
+Result<OtlpExporter> OtlpExporter::start(OtlpOptions options, http::OtlpResource resource) {
+  resource["service.name"] = options.service_name;
   options.log = guarded_log(std::move(options.log));
   const auto address = http::parse_collector(options.endpoint);
   if (!address) return address.error();
@@ -172,7 +178,8 @@ Result<OtlpExporter> OtlpExporter::start(OtlpOptions options) {
   if (kInitialised != CURLE_OK) return Status(Errc::exhausted, curl_easy_strerror(kInitialised));
   try {
     http::Collector collector(*address, options);
-    return OtlpExporter(transport::make_fork_safe<Impl>(std::move(collector), std::move(options)));
+    return OtlpExporter(transport::make_fork_safe<Impl>(std::move(collector), std::move(options),
+                                                        std::move(resource)));
   } catch (const std::system_error& error) {
     return Status(Errc::exhausted, std::string("the exporter's thread: ") + error.what());
   }

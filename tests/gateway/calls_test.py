@@ -145,7 +145,7 @@ def test_closed_streams_are_freed(node):
 
 
 def test_its_metrics_are_documented(node):
-    page = (SOURCE / "bin/docs/monitoring.md").read_text()
+    page = (SOURCE / "lib/docs/observe/monitoring.md").read_text()
     names = [line.split()[2].removeprefix("shardbus_")
              for line in fetch(node.fields["http"] + "/metrics").decode().splitlines()
              if line.startswith("# TYPE shardbus_gateway")]

@@ -97,7 +97,7 @@ class Served(Daemon):
     @contextlib.contextmanager
     def watch(self, path, headers=None):
         with self.open("GET", "/v1/" + path, None, EVENTS | (headers or {})) as response:
-            assert (response.status, response.headers["Content-Type"]) == (200, EVENTS["Accept"])
+            assert (response.status, response.headers.get_content_type()) == (200, EVENTS["Accept"])
             yield events(response)
 
     def metric(self, name):
@@ -112,9 +112,9 @@ class Served(Daemon):
         return self.wait_for_line("daemon.reloaded", start=start).split("failed=")[1]
 
     @contextlib.contextmanager
-    def worker(self, script="wallets.py"):
+    def worker(self, script="wallets.py", *arguments):
         env = environment(PYTHONPATH=str(SOURCE / "bindings/python"))
         with Process(sys.executable, SOURCE / "tests/gateway" / script, self.address,
-                     env=env) as process:
+                     *arguments, env=env) as process:
             process.line()
             yield process

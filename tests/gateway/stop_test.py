@@ -146,7 +146,8 @@ def test_the_handoff_does_not_wait_for_a_long_ask(tmp_path):
 @contextlib.contextmanager
 def nginx(folder, ports):
     """Runs the configuration of the manual, and gives its port."""
-    (text,) = re.findall(r"```nginx\n(.*?)```", (SOURCE / "bin/docs/gateway.md").read_text(), re.S)
+    page = (SOURCE / "lib/docs/frontend/proxies.md").read_text()
+    (text,) = re.findall(r"```nginx\n(.*?)```", page, re.S)
     for number, port in enumerate(ports, 1):
         text = text.replace(f"10.0.0.{number}:8080", f"127.0.0.1:{port}")
     assert "10.0.0." not in text and "listen 80;" in text

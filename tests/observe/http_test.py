@@ -68,7 +68,7 @@ def test_metrics_count_what_happened(node):
 
 
 def test_every_metric_is_documented(node):
-    page = (SOURCE / "bin/docs/monitoring.md").read_text()
+    page = (SOURCE / "lib/docs/observe/monitoring.md").read_text()
     ctl_json("ask", "echo", "x", "get", node=node.address)
     names = [line.split()[2].removeprefix("shardbus_")
              for line in fetch(node, "/metrics")[1].splitlines() if line.startswith("# TYPE")]

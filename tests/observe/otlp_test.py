@@ -153,6 +153,9 @@ def test_a_busy_collector_is_asked_again_and_a_refusal_is_final():
         assert "too old" in node.wait_for_line("otlp.rejected")
 
 
+RESOURCE = "service.name=other, team=box%20office%2C%20east"
+
+
 @pytest.mark.parametrize("variable, given, path", [("ENDPOINT", "/base/", "/base/v1/traces"),
                                                    ("TRACES_ENDPOINT", "", "/")])
 def test_the_standard_variables_are_honoured(tmp_path, variable, given, path):
@@ -165,7 +168,7 @@ def test_the_standard_variables_are_honoured(tmp_path, variable, given, path):
                     "HEADERS": "api-key=general", "TRACES_HEADERS": "a=b, api-key = x%20y%3D",
                     "CERTIFICATE": certificate, "CLIENT_CERTIFICATE": certificate,
                     "CLIENT_KEY": key}
-        env = environment(OTEL_SERVICE_NAME="shop", **{
+        env = environment(OTEL_SERVICE_NAME="shop", OTEL_RESOURCE_ATTRIBUTES=RESOURCE, **{
             f"OTEL_EXPORTER_OTLP_{name}": str(value) for name, value in settings.items()})
         with (Daemon("--trace-one-in", "1", env=env) as node,
               shardbus.connect(node.ready().address) as bus):
@@ -174,6 +177,7 @@ def test_the_standard_variables_are_honoured(tmp_path, variable, given, path):
         headers = server.requests[0][1]
         assert (headers["api-key"], headers["Content-Encoding"]) == ("x y=", "gzip")
         assert server.resources[0]["service.name"] == "shop"
+        assert server.resources[0]["team"] == "box office, east"
 
 
 def test_an_unusable_variable_is_only_a_warning():

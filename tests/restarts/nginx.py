@@ -7,7 +7,7 @@ from pathlib import Path
 from daemons import Process
 from ports import free_port
 
-# The upstream and the location are those of bin/docs/gateway.md.
+# The upstream and the location are those of lib/docs/frontend/proxies.md.
 CONFIGURATION = """
 daemon off; master_process off; pid nginx.pid; error_log stderr;
 events {{}}

@@ -3,6 +3,7 @@
 #include <gnutls/crypto.h>
 
 #include "http/gateway/json.hpp"
+#include "http/gateway/negotiation.hpp"
 #include "http/gateway/problem.hpp"
 #include "http/text.hpp"
 #include "os/process.hpp"
@@ -46,9 +47,10 @@ std::string sha256(std::string_view bytes) {
   return to_hex({digest.data(), digest.size()});
 }
 
-Admission::Admission(const GatewayOptions& options, Origins origins)
+Admission::Admission(const GatewayOptions& options, Origins origins, Proxies proxies)
     : options_(options),
       origins_(std::move(origins)),
+      proxies_(std::move(proxies)),
       anonymous_(std::make_shared<access::Rights>(anonymous_rights())) {}
 
 Status Admission::load_access() {
@@ -73,11 +75,41 @@ std::shared_ptr<const access::Rights> Admission::find(const std::string& digest)
 // A page under a rebound name has neither a token nor the cookie, so tokens make any name safe.
 bool Admission::check_host(Exchange& exchange) {
   if (!options_.access_file.empty()) return true;
-  const std::string_view host = exchange.header("Host").value_or("");
-  return origins_.knows_host(host) ||
-         deny(exchange, 403, kUnknownClient,
-              "the host " + excerpt(host) +
-                  " is unknown; use localhost, or add it to gateway_origin");
+  const std::string_view origin = exchange.header("Origin").value_or("");
+  if (origins_.lists(origin)) return true;
+  // A local browser has the address of a local proxy, and its page may set X-Forwarded-Host.
+  std::string host(exchange.host());
+  if (origins_.knows_host(host) || is_renamed_by_proxy(exchange, origin)) {
+    host = proxies_.forwarded(exchange, "X-Forwarded-Host");
+    if (origins_.knows_host(host)) return true;
+  }
+  return deny(
+      exchange, 403, kUnknownClient,
+      "the host " + excerpt(host) + " is unknown; use localhost, or add it to gateway_origin");
+}
+
+// No page can make a browser speak HTTP/1.0, or send Via.
+bool Admission::is_renamed_by_proxy(const Exchange& exchange, std::string_view origin) const {
+  return (exchange.is_http_1_0() || exchange.header("Via")) &&
+         Origins::is_internal_name(exchange.host()) && !origins_.allows(origin, exchange.host()) &&
+         (!origins_.empty() || proxies_.has_sent(exchange));
+}
+
+// A proxy may have replaced the Host. Browsers say where a request comes from only to a secure
+// site. Elsewhere, a header that needs a preflight shows it, because another page's preflight
+// fails.
+bool Admission::is_own_page_behind_proxy(const Exchange& exchange, std::string_view origin) const {
+  if (const std::string host = proxies_.forwarded(exchange, "X-Forwarded-Host"); !host.empty())
+    return origins_.allows(origin, host);
+  const bool trusted = proxies_.has_sent(exchange);
+  if (!trusted && options_.access_file.empty()) return false;
+  if (const auto site = exchange.header("Sec-Fetch-Site")) return *site == "same-origin";
+  // No browser speaks HTTP/1.0, which nginx does by default.
+  const bool proxied = trusted || exchange.is_http_1_0() || exchange.header("X-Forwarded-For") ||
+                       exchange.header("Forwarded") || exchange.header("Via");
+  return proxied && exchange.method() != "OPTIONS" &&
+         (!bearer_token(exchange).empty() || exchange.method() == "DELETE" ||
+          (trusted && has_json_body(exchange)));
 }
 
 bool Admission::check_origin(Exchange& exchange) {
@@ -88,8 +120,9 @@ bool Admission::check_origin(Exchange& exchange) {
     return site == "none" || site == "same-origin" ||
            deny(exchange, 403, kUnknownClient, "other pages must use fetch or EventSource");
   }
-  if (!origins_.allows(*origin, exchange.header("Host").value_or(""))) {
-    return deny(exchange, 403, kUnknownClient,
+  if (!origins_.allows(*origin, exchange.host())) {
+    return is_own_page_behind_proxy(exchange, *origin) ||
+           deny(exchange, 403, kUnknownClient,
                 "the origin " + excerpt(*origin) + " is not allowed; add it to gateway_origin");
   }
   exchange.add_header("Access-Control-Allow-Origin", std::string(*origin));
@@ -117,8 +150,9 @@ std::optional<Caller> Admission::authenticate(Exchange& exchange, bool takes_coo
 
 // The cookie holds the token itself, so that it is valid at every node and after a restart.
 std::string Admission::cookie_for(const Exchange& exchange, bool store) const {
-  const bool secure =
-      !options_.tls.key.empty() || exchange.header("Origin").value_or("").starts_with("https:");
+  const bool secure = !options_.tls.key.empty() ||
+                      exchange.header("Origin").value_or("").starts_with("https:") ||
+                      proxies_.forwarded(exchange, "X-Forwarded-Proto") == "https";
   return std::string(kStreamCookie) + "=" +
          (store ? to_hex(bearer_token(exchange)) : "; Max-Age=0") + "; HttpOnly; SameSite=Strict" +
          (secure ? "; Secure" : "");
@@ -172,8 +206,8 @@ bool Admission::check_load(Exchange& exchange, const access::Rights& rights) {
 
 bool Admission::deny(Exchange& exchange, int status, const std::string& client,
                      const std::string& why) {
-  log("security.denied", "client=" + client + " via=gateway address=" + exchange.peer() +
-                             " reason=" + json_string(why));
+  log("security.denied", "client=" + client + " via=gateway address=" +
+                             proxies_.client_of(exchange) + " reason=" + json_string(why));
   exchange.respond(problem(status, {Errc::not_authorised, why}));
   return false;
 }

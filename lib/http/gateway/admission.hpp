@@ -6,7 +6,7 @@
 #include "core/access/policy.hpp"
 #include "core/access/rate_limit.hpp"
 #include "http/gateway/origins.hpp"
-#include "http/server/exchange.hpp"
+#include "http/gateway/proxies.hpp"
 #include "shardbus/gateway.hpp"
 
 namespace shardbus::http {
@@ -24,7 +24,7 @@ struct Caller {
 class Admission {
  public:
   // `options` must outlive it.
-  Admission(const GatewayOptions& options, Origins origins);
+  Admission(const GatewayOptions& options, Origins origins, Proxies proxies);
   Status load_access();
 
   bool check_host(Exchange& exchange);
@@ -36,17 +36,21 @@ class Admission {
   bool check_call(Exchange& exchange, const Caller& caller, const std::string& type,
                   const std::string& method);
   bool check_query(Exchange& exchange, const Caller& caller, const std::string& type);
+  bool check_load(Exchange& exchange, const access::Rights& rights);
   // By the current rules, for a stream that is open. Logs a revocation.
   bool still_allows(const Caller& caller, const std::string& type, const std::string& method);
 
  private:
   [[nodiscard]] std::shared_ptr<const access::Rights> find(const std::string& digest) const;
-  bool check_load(Exchange& exchange, const access::Rights& rights);
+  [[nodiscard]] bool is_renamed_by_proxy(const Exchange& exchange, std::string_view origin) const;
+  [[nodiscard]] bool is_own_page_behind_proxy(const Exchange& exchange,
+                                              std::string_view origin) const;
   bool deny(Exchange& exchange, int status, const std::string& client, const std::string& why);
   void log(std::string_view event, const std::string& text);
 
   const GatewayOptions& options_;
   const Origins origins_;
+  const Proxies proxies_;
   const std::shared_ptr<const access::Rights> anonymous_;
   mutable std::mutex mutex_;  // guards the policy
   access::Policy policy_;

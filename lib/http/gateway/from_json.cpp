@@ -22,7 +22,8 @@ std::string significant_digits(std::string_view number) {
 }
 
 // Whether printing the double gives the digits back. So 0.1 passes, as does any printed double.
-bool keeps_digits(double value, std::string_view text) {
+// Only the `shortest` digits show that a whole number was printed from a double.
+bool keeps_digits(double value, std::string_view text, bool shortest) {
   const std::string digits = significant_digits(text);
   std::array<char, 800> buffer;
   const auto prints_them = [&](auto... precision) {
@@ -30,8 +31,8 @@ bool keeps_digits(double value, std::string_view text) {
                                    std::chars_format::scientific, precision...);
     return end.ec == std::errc() && significant_digits({buffer.data(), end.ptr}) == digits;
   };
-  return prints_them() ||
-         (digits.size() < buffer.size() && prints_them(static_cast<int>(digits.size()) - 1));
+  return prints_them() || (!shortest && digits.size() < buffer.size() &&
+                           prints_them(static_cast<int>(digits.size()) - 1));
 }
 
 // Receives the events of nlohmann's parser.
@@ -42,9 +43,10 @@ class JsonPacker {
   bool number_integer(std::int64_t value) { return add(value); }
   bool number_unsigned(std::uint64_t value) { return add(value); }
   bool number_float(double value, const std::string& text) {
-    if (text.find_first_not_of("-0123456789") == std::string::npos)
+    const bool whole = text.find_first_not_of("-0123456789") == std::string::npos;
+    if (whole && !keeps_digits(value, text, true))
       return refuse(excerpt(text) + " fits no 64-bit integer; send it as a string");
-    if (!keeps_digits(value, text))
+    if (!keeps_digits(value, text, false))
       return refuse(excerpt(text) + " would be rounded as a double; send it as a string");
     add_double(value);
     return counted();

@@ -103,26 +103,39 @@ Status close_gracefully(http::Server& server, Node* leaving, milliseconds time) 
 
 class Gateway::Impl : public transport::OwningProcess {
  public:
-  Impl(const Node& node, GatewayOptions given, http::Origins origins, milliseconds linger)
+  Impl(const Node& node, GatewayOptions given, GatewayDeployment more)
       : options(std::move(given)),
-        admission(options, std::move(origins)),
-        routes{options, node.messenger(), admission, streams, server},
+        deployment(std::move(more)),
+        admission(options, http::Origins::parse(options.origins).value(),
+                  http::Proxies::parse(deployment.trusted_proxies).value()),
+        failures(options.log, deployment.withhold_errors,
+                 {node.messenger(), mailbox, options.call_timeout}),
+        readiness({node.messenger(), mailbox, std::min(options.call_timeout, milliseconds(3000))}),
+        routes{options, deployment, node.messenger(), admission,
+               streams, server,     failures,         readiness},
         server({.thread_name = "sb-gateway",
                 .tls = options.tls,
                 .connections = options.max_connections,
-                .connection_bytes = std::size_t{16} << 10,
+                .connection_bytes = std::size_t{20} << 10,
+                .head_bytes = std::size_t{17} << 10,
                 .body_bytes = options.max_body_bytes,
                 .buffered_bytes = options.max_buffered_bytes,
                 .request_timeout = options.request_timeout,
                 .idle_timeout = options.idle_timeout,
                 .evict_after = milliseconds(1000),
-                .linger = linger,
+                .linger = deployment.linger,
                 .handle = [this](http::Exchange& exchange) { routes.handle(exchange); },
-                .refuse = [this](http::Refusal why) { return http::problem(why, options); }}) {}
+                .refuse = [this](http::Refusal why) { return http::problem(why, options); },
+                .greet = [this](http::Exchange& exchange) { routes.greet(exchange); }},
+               mailbox) {}
 
   const GatewayOptions options;
+  const GatewayDeployment deployment;
+  const std::shared_ptr<http::Mailbox> mailbox = std::make_shared<http::Mailbox>();
   http::Admission admission;
-  http::Streams streams;
+  http::Failures failures;
+  http::Readiness readiness;
+  http::Streams streams{failures};
   http::Routes routes;
   http::Server server;  // last: its thread uses the rest
 };
@@ -136,17 +149,28 @@ Status Gateway::check(const GatewayOptions& options) {
                             check_folder(options), about("tls", check_tls(options.tls))}) {
     if (!one) return one;
   }
-  return about("access_file", http::Admission(options, {}).load_access());
+  return about("access_file", http::Admission(options, {}, {}).load_access());
+}
+
+Status Gateway::check(const GatewayOptions& options, const GatewayDeployment& deployment) {
+  if (Status valid = check_duration("linger", deployment.linger); !valid) return valid;
+  if (const auto proxies = http::Proxies::parse(deployment.trusted_proxies); !proxies)
+    return about("trusted_proxies", proxies.error());
+  return check(options);
 }
 
 Result<Gateway> Gateway::start(const Node& node, GatewayOptions options) {
-  return start(node, std::move(options), kDefaultGatewayLinger);
+  return start(node, std::move(options), GatewayDeployment());
 }
 
 Result<Gateway> Gateway::start(const Node& node, GatewayOptions options, milliseconds linger) {
-  if (Status valid = check_duration("linger", linger); !valid) return valid;
+  return start(node, std::move(options), GatewayDeployment{.linger = linger});
+}
+
+Result<Gateway> Gateway::start(const Node& node, GatewayOptions options,
+                               GatewayDeployment deployment) {
   options.log = guarded_log(std::move(options.log));
-  if (Status valid = check(options); !valid) return valid;
+  if (Status valid = check(options, deployment); !valid) return valid;
   Result<http::Listener> listener = http::listen_at(options.listen);
   if (!listener) return listener.error();
   const std::string bound = listener->url.substr(listener->url.find("//") + 2);
@@ -156,8 +180,7 @@ Result<Gateway> Gateway::start(const Node& node, GatewayOptions options, millise
                 "tokens reach " + bound + " in the clear; set up TLS here or in a proxy");
   }
   fit_descriptor_limit(options);
-  http::Origins origins = http::Origins::parse(options.origins).value();
-  auto impl = std::make_unique<Impl>(node, std::move(options), std::move(origins), linger);
+  auto impl = std::make_unique<Impl>(node, std::move(options), std::move(deployment));
   if (Status loaded = impl->admission.load_access(); !loaded) return about("access_file", loaded);
   if (Status started = impl->server.start(std::move(*listener)); !started) return started;
   return Gateway(std::move(impl));

@@ -1,4 +1,4 @@
-// Payloads as JSON, in the forms of lib/docs/values.md.
+// Payloads as JSON, in the forms of lib/docs/entities/values.md.
 #pragma once
 
 #include <msgpack.hpp>

@@ -42,8 +42,15 @@ Result<Origins> Origins::parse(const std::vector<std::string>& texts) {
 }
 
 bool Origins::allows(std::string_view origin, std::string_view host) const {
-  return (!host.empty() && authority_of(origin) == host) ||
-         std::ranges::find(listed_, origin) != listed_.end();
+  return (!host.empty() && authority_of(origin) == host) || lists(origin);
+}
+
+bool Origins::lists(std::string_view origin) const {
+  return std::ranges::find(listed_, origin) != listed_.end();
+}
+
+bool Origins::is_internal_name(std::string_view host) {
+  return name_in(host).find_first_of(".:") == std::string_view::npos;
 }
 
 bool Origins::knows_host(std::string_view host) const {

@@ -46,7 +46,7 @@ int status_of(const Status& error) {
 
 }  // namespace
 
-Response problem(int status, const Status& error) {
+Response problem(int status, const Status& error, std::string_view error_id) {
   const ErrorInfo& info = error_info(error.code());
   std::string body = "{\"status\":" + std::to_string(status);
   const auto add = [&body](const char* name, const std::string& json) {
@@ -61,6 +61,7 @@ Response problem(int status, const Status& error) {
   add("detail", json_string(detail));
   add("may_have_happened", info.may_have_happened ? "true" : "false");
   if (!error.cause().empty()) add("cause", json_string(error.cause()));
+  if (!error_id.empty()) add("error_id", json_string(error_id));
   if (const auto delay = retry_after(error)) add("retry_after_ms", std::to_string(delay->count()));
   if (error.code() == Errc::rejected) {
     add("name", json_string(error.text()));
@@ -80,8 +81,12 @@ Response problem(int status, const Status& error) {
 Response problem(const Status& error) {
   std::string text = error.text();
   if (status_of(error) == 405) text.insert(0, "use POST if the call changes the entity: ");
-  if (error.code() == Errc::operation_conflict)
-    text = "this Idempotency-Key was used for another call to the entity; send a new key";
+  if (error.code() == Errc::operation_conflict) {
+    text =
+        "this Idempotency-Key belongs to an earlier call to the entity, with another method or "
+        "payload; "
+        "repeat that call unchanged to get its reply";
+  }
   Response response = problem(status_of(error), {error.code(), text, ReplyView::of(error).payload});
   if (response.status == 405) response.headers.emplace_back("Allow", "POST");
   return response;
@@ -92,6 +97,14 @@ Response problem(Refusal refusal, const GatewayOptions& limits) {
     case Refusal::connections:
       return problem({Errc::busy, "all " + std::to_string(limits.max_connections) +
                                       " connections are in use; try again later"});
+    case Refusal::head_size:
+      return problem(431, {Errc::too_large,
+                           "the URL and the headers may have 16 KiB, with cookies counted twice"});
+    case Refusal::malformed:
+      return problem(400, {Errc::invalid_argument,
+                           "a header's name has a space, or one that must be single is repeated"});
+    case Refusal::transfer_coding:
+      return problem(501, {Errc::invalid_argument, "the only Transfer-Encoding is chunked"});
     case Refusal::body_size:
       return problem({Errc::too_large, "the body may have at most " +
                                            std::to_string(limits.max_body_bytes) + " bytes"});

@@ -6,7 +6,7 @@
 
 namespace shardbus::http {
 
-Response problem(int status, const Status& error);
+Response problem(int status, const Status& error, std::string_view error_id = {});
 // For an error of the node, with the HTTP status that fits it.
 Response problem(const Status& error);
 Response problem(Refusal refusal, const GatewayOptions& limits);

@@ -4,7 +4,7 @@
 
 #include "http/gateway/json.hpp"
 #include "http/text.hpp"
-#include "transport/endpoint.hpp"
+#include "shardbus/query.hpp"
 #include "wire/text.hpp"
 
 namespace shardbus::http {
@@ -16,14 +16,9 @@ Status bad_parameter(std::string_view name, std::string_view value, const std::s
 }
 
 Status add_condition(Packed& out, std::string_view text) {
-  const std::size_t start = std::min(text.find_first_of("=!<>"), text.size());
-  const std::size_t end = std::min(text.find_first_not_of("=!<>", start), text.size());
-  const std::string_view field = transport::trimmed(text.substr(0, start));
-  const std::string_view op = text.substr(start, end - start);
-  const std::string_view value = transport::trimmed(text.substr(end));
-  if (field.empty() ||
-      (op != "=" && op != "!=" && op != "<" && op != "<=" && op != ">" && op != ">="))
-    return bad_parameter("where", text, "write FIELD=VALUE, or compare with != < <= > >=");
+  const auto parts = detail::split_condition(text);
+  if (!parts) return bad_parameter("where", text, parts.error().text());
+  const auto [field, op, value] = *parts;
   out.packer().pack_array(3).pack(field).pack(op);
   if (!is_json(value)) {
     out.add(value);

@@ -3,11 +3,12 @@
 #include <algorithm>
 
 #include "http/gateway/json.hpp"
+#include "http/gateway/negotiation.hpp"
 #include "http/gateway/problem.hpp"
 #include "http/gateway/query.hpp"
 #include "http/gateway/static_files.hpp"
+#include "http/openapi/request.hpp"
 #include "http/text.hpp"
-#include "transport/endpoint.hpp"
 #include "wire/trace_context.hpp"
 
 namespace shardbus::http {
@@ -16,15 +17,6 @@ namespace {
 
 bool is_get(const Exchange& exchange) {
   return exchange.method() == "GET" || exchange.method() == "HEAD";
-}
-
-// Whether a header such as "a;q=1, b" has this item.
-bool lists(std::string_view list, std::string_view item) {
-  for (std::string_view rest = list; !rest.empty();) {
-    std::string_view one = take_until(rest, ',');
-    if (lower_case(transport::trimmed(take_until(one, ';'))) == item) return true;
-  }
-  return false;
 }
 
 void bad_request(Exchange& exchange, std::string why) {
@@ -53,13 +45,15 @@ Result<std::string> operation_of(const Exchange& exchange, const std::string& cl
   return "http:" + sha256(client + " " + std::string(key)).substr(0, 32);
 }
 
-std::string message_headers(const Exchange& exchange, const std::string& operation) {
+std::string message_headers(const Exchange& exchange, std::string_view payload,
+                            const std::string& operation) {
   Packed map{"\x80"};
   const auto add = [&map](std::string_view name, const auto& value) {
     map.add(name, value);
     ++map.bytes[0];
   };
   if (is_get(exchange)) add("$read", true);
+  if (payload != pack_nothing()) add("$json", true);
   if (!operation.empty()) add("op", operation);
   for (const std::string_view name : {"traceparent", "tracestate"}) {
     const std::string_view value = exchange.header(name).value_or("");
@@ -84,28 +78,48 @@ Response accepted_as(const char* preference) {
   return {202, "", nullptr, {{"Preference-Applied", preference}}};
 }
 
-void fail_call(Exchange& exchange, const Status& error) {
-  if (error.code() == Errc::stopped || error.cause() == kCauseNodeStopped) exchange.count_as_cut();
-  exchange.respond(problem(error));
-}
-
 }  // namespace
 
 void Routes::handle(Exchange& exchange) const {
-  if (!admission.check_host(exchange)) return;
-  if (!exchange.target().well_formed)
-    return bad_request(exchange, "the URL must start with /, and have %25 for a percent sign");
   const std::vector<std::string>& path = exchange.target().segments;
   const bool api = path[0] == "v1";
-  if (!api && !options.files.empty()) return serve_file(options.files, exchange);
-  if (!admission.check_origin(exchange)) return;
-  if (exchange.method() == "OPTIONS") return exchange.respond(preflight(exchange));
+  const std::string_view name = api && path.size() == 2 ? std::string_view(path[1]) : "";
+  if (name == "$health") return health(exchange);
+  if (!admission.check_host(exchange)) return;
+  const bool asks_options = exchange.method() == "OPTIONS";
+  if (!exchange.target().well_formed && !(asks_options && path[0] == "*"))
+    return bad_request(exchange, "the URL must start with /, and have %25 for a percent sign");
+  const bool is_file = !api && !options.files.empty() && !asks_options;
+  if (!is_file && !admission.check_origin(exchange)) return;
+  if (asks_options) return exchange.respond(preflight(exchange));
+  if (!check_preconditions(exchange)) return;
+  if (is_file) return serve_file(options.files, deployment.private_files, exchange);
   if (api && path.size() == 4) return call(exchange);
-  if (api && path.size() == 2 && !path[1].empty())
-    return path[1] == "$session" ? session(exchange) : query(exchange);
+  if (name == "$session") return session(exchange);
+  if (name == "$openapi") return openapi(exchange);
+  if (!name.empty()) return query(exchange);
   exchange.respond(
       problem(404, {Errc::invalid_argument,
                     "use /v1/TYPE/ID/METHOD or /v1/TYPE, with %2F for a slash in an id"}));
+}
+
+void Routes::greet(Exchange& exchange) const {
+  if (!exchange.header("Origin") || !admission.check_origin(exchange)) return;
+  if (exchange.method() == "OPTIONS") exchange.respond(preflight(exchange));
+}
+
+void Routes::health(Exchange& exchange) const {
+  if (!is_get(exchange) && exchange.method() != "OPTIONS")
+    return exchange.respond(wrong_method("GET, HEAD, OPTIONS"));
+  readiness.answer(exchange, server.is_closing());
+}
+
+void Routes::openapi(Exchange& exchange) const {
+  if (!is_get(exchange)) return exchange.respond(wrong_method("GET, HEAD"));
+  const std::optional<Caller> caller = admission.authenticate(exchange, false);
+  if (!caller || !admission.check_load(exchange, *caller->rights)) return;
+  answer_openapi(exchange, {via, server.mailbox(), options.call_timeout}, caller->rights,
+                 !options.access_file.empty());
 }
 
 void Routes::session(Exchange& exchange) const {
@@ -131,8 +145,7 @@ void Routes::call(Exchange& exchange) const {
   if (!reads && exchange.method() != "POST")
     return exchange.respond(wrong_method("GET, HEAD, POST"));
   const Target& target = exchange.target();
-  const bool stream = exchange.method() == "GET" &&
-                      lists(exchange.header("Accept").value_or(""), "text/event-stream");
+  const bool stream = exchange.method() == "GET" && wants_stream(exchange);
   std::optional<Caller> caller = admission.authenticate(exchange, stream);
   if (!caller || !admission.check_call(exchange, *caller, target.segments[1], target.segments[3]))
     return;
@@ -143,6 +156,7 @@ void Routes::call(Exchange& exchange) const {
       target.parameters.size() > (reads && target.parameters.contains("payload") ? 1U : 0U))
     return bad_request(exchange, "GET takes only ?payload=JSON, and POST takes only a JSON body");
   if (reads) return get(exchange, std::move(*caller), stream);
+  if (!check_content_coding(exchange)) return;
   exchange.read_body(
       [this, rights = std::move(caller->rights)](Exchange& same, std::string_view body) {
         post(same, rights->name, body);
@@ -156,20 +170,25 @@ void Routes::get(Exchange& exchange, Caller caller, bool stream) const {
   if (stream)
     return streams.open(server, exchange, std::move(caller), via,
                         addressed(exchange, *payload, {}));
-  ask(exchange, addressed(exchange, *payload, message_headers(exchange, "")), as_json<to_json>);
+  ask(exchange, addressed(exchange, *payload, message_headers(exchange, *payload, "")),
+      as_json<to_json>);
 }
 
 void Routes::post(Exchange& exchange, const std::string& client, std::string_view body) const {
-  const Result<std::string> payload = from_json(body);
+  std::string unpacked;
+  const auto json = decoded_body(exchange, body, options.max_body_bytes, unpacked);
+  if (!json) return exchange.respond(problem(json.error()));
+  if (!unpacked.empty() && !exchange.reserve(unpacked.size()))
+    return exchange.respond(problem(Refusal::request_memory, options));
+  const Result<std::string> payload = from_json(*json);
   if (!payload) return bad_request(exchange, payload.error().text());
   const Result<std::string> operation = operation_of(exchange, client);
   if (!operation) return bad_request(exchange, operation.error().text());
-  const std::string headers = message_headers(exchange, *operation);
+  const std::string headers = message_headers(exchange, *payload, *operation);
   const Outgoing message = addressed(exchange, *payload, headers);
-  const std::string preferences = exchange.header_list("Prefer");
-  if (lists(preferences, "stored")) return enqueue(exchange, message);
-  if (!lists(preferences, "respond-async")) return ask(exchange, message, as_json<to_json>);
-  if (const Status told = via->tell(message); !told) return fail_call(exchange, told);
+  if (prefers(exchange, "stored")) return enqueue(exchange, message);
+  if (!prefers(exchange, "respond-async")) return ask(exchange, message, as_json<to_json>);
+  if (const Status told = via->tell(message); !told) return fail(exchange, told);
   exchange.respond(accepted_as("respond-async"));
 }
 
@@ -182,18 +201,26 @@ void Routes::enqueue(Exchange& exchange, const Outgoing& message) const {
       [](std::string_view) { return accepted_as("stored"); });
 }
 
+void Routes::fail(Exchange& exchange, const Status& error) const {
+  if (error.code() == Errc::stopped || error.cause() == kCauseNodeStopped) exchange.count_as_cut();
+  const std::vector<std::string>& path = exchange.target().segments;
+  failures.explain(
+      {path[1], path.size() == 4 ? path[3] : "(query)"}, error,
+      [to = exchange.shared_from_this()](Response why) { to->respond(std::move(why)); });
+}
+
 // The node's thread only copies the reply, and the server's renders it.
 void Routes::ask(Exchange& exchange, const Outgoing& message, Render render) const {
   via->ask(message, options.call_timeout,
-           [waiting = exchange.shared_from_this(), mailbox = server.mailbox(),
+           [this, waiting = exchange.shared_from_this(), mailbox = server.mailbox(),
             reserved = Reservation(server.budget()), render](const ReplyView& reply) mutable {
              if (!reserved.resize(reply.payload.size()))
                return mailbox->post([waiting] { waiting->respond(reply_does_not_fit()); });
-             mailbox->post([to = std::move(waiting), held = std::move(reserved), render,
+             mailbox->post([this, to = std::move(waiting), held = std::move(reserved), render,
                             status = reply.status(),
                             payload = std::string(reply.ok() ? reply.payload : "")]() mutable {
                held.release();
-               status ? to->respond(render(payload)) : fail_call(*to, status);
+               status ? to->respond(render(payload)) : fail(*to, status);
              });
            });
 }

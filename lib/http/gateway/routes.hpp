@@ -2,6 +2,7 @@
 #pragma once
 
 #include "http/gateway/admission.hpp"
+#include "http/gateway/readiness.hpp"
 #include "http/gateway/streams.hpp"
 
 namespace shardbus::http {
@@ -9,23 +10,31 @@ namespace shardbus::http {
 // Threads: the server's.
 struct Routes {
   void handle(Exchange& exchange) const;
+  // For a request that the server is about to refuse, so that a page can read the refusal.
+  void greet(Exchange& exchange) const;
 
   const GatewayOptions& options;
+  const GatewayDeployment& deployment;
   const std::shared_ptr<Messenger> via;
   Admission& admission;
   Streams& streams;
   Server& server;
+  Failures& failures;
+  Readiness& readiness;
 
  private:
   using Render = Response (*)(std::string_view payload);
 
   void session(Exchange& exchange) const;
+  void health(Exchange& exchange) const;
+  void openapi(Exchange& exchange) const;
   void query(Exchange& exchange) const;
   void call(Exchange& exchange) const;
   void get(Exchange& exchange, Caller caller, bool stream) const;
   void post(Exchange& exchange, const std::string& client, std::string_view body) const;
   void enqueue(Exchange& exchange, const Outgoing& message) const;
   void ask(Exchange& exchange, const Outgoing& message, Render render) const;
+  void fail(Exchange& exchange, const Status& error) const;
 };
 
 }  // namespace shardbus::http

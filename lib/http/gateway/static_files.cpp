@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "http/gateway/problem.hpp"
@@ -24,14 +25,25 @@ Descriptor open_beneath(const std::string& folder, const std::string& path) {
   return Descriptor(::open(real.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
 }
 
+// By identity, so that no other name leads to it.
+bool is_private(const std::vector<std::string>& private_files, const struct stat& file) {
+  return std::ranges::any_of(private_files, [&file](const std::string& path) {
+    struct stat info {};
+    return ::stat(path.c_str(), &info) == 0 && info.st_dev == file.st_dev &&
+           info.st_ino == file.st_ino;
+  });
+}
+
 }  // namespace
 
-void serve_file(const std::string& folder, Exchange& exchange) {
+void serve_file(const std::string& folder, const std::vector<std::string>& private_files,
+                Exchange& exchange) {
   std::string path = exchange.target().path();
   if (path.ends_with('/')) path += "index.html";
   Descriptor file = open_beneath(folder, path);
   struct stat info {};
-  if (file.get() < 0 || ::fstat(file.get(), &info) != 0 || !S_ISREG(info.st_mode))
+  if (file.get() < 0 || ::fstat(file.get(), &info) != 0 || !S_ISREG(info.st_mode) ||
+      is_private(private_files, info))
     return exchange.respond(
         problem(404, {Errc::invalid_argument, "there is no such file; calls start with /v1/"}));
   if (exchange.method() != "GET" && exchange.method() != "HEAD")

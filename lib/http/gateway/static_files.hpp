@@ -5,7 +5,8 @@
 
 namespace shardbus::http {
 
-// Serves no hidden file, and follows no link that leaves the folder.
-void serve_file(const std::string& folder, Exchange& exchange);
+// Serves no hidden or private file, and follows no link that leaves the folder.
+void serve_file(const std::string& folder, const std::vector<std::string>& private_files,
+                Exchange& exchange);
 
 }  // namespace shardbus::http

@@ -64,7 +64,7 @@ class Streams::Stream final : public EventSource, public std::enable_shared_from
       if (weak.expired()) return;
       mailbox->post([weak, status = reply.status(),
                      value = reply.ok() ? values->share(reply.payload) : nullptr] {
-        if (const auto self = weak.lock()) status ? self->send(value) : self->fail(problem(status));
+        if (const auto self = weak.lock()) status ? self->send(value) : self->explain(status);
       });
     }));
   }
@@ -86,6 +86,12 @@ class Streams::Stream final : public EventSource, public std::enable_shared_from
       value->event.append("data: ").append(*json).append("\n\n");
     }
     exchange_.send({value, &value->event});
+  }
+
+  void explain(const Status& error) {
+    all_.failures_.explain({type_, method_}, error, [weak = weak_from_this()](Response why) {
+      if (const auto self = weak.lock()) self->fail(std::move(why));
+    });
   }
 
   void fail(Response why) {

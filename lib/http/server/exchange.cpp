@@ -6,6 +6,7 @@
 
 #include <charconv>
 
+#include "http/server/request_head.hpp"
 #include "http/server/server.hpp"
 #include "http/text.hpp"
 #include "os/tcp_state.hpp"
@@ -60,25 +61,45 @@ std::string Exchange::peer() const {
   return ::getpeername(connection_.socket, address.get(), &address.size) == 0 ? address.host() : "";
 }
 
-bool Exchange::on_head(std::string_view method) {
+std::string_view Exchange::host() const {
+  return target_.authority.empty() ? header("Host").value_or("") : target_.authority;
+}
+
+// The connection's memory may have no room for a response, and the request's end may be unclear.
+bool Exchange::check_head() {
+  const ServerOptions& options = server_.options();
+  if (options.head_bytes == 0) return true;
+  const RequestHead head = RequestHead::of(connection_.handle);
+  if (head.fault == RequestHead::Fault::none && head.bytes <= options.head_bytes) return true;
+  Refusal why = Refusal::head_size;
+  if (head.fault == RequestHead::Fault::malformed) why = Refusal::malformed;
+  if (head.fault == RequestHead::Fault::transfer_coding) why = Refusal::transfer_coding;
+  interrupt(options.refuse(why));
+  return false;
+}
+
+bool Exchange::on_head(std::string_view method, std::string_view version) {
   method_ = method;
+  http_1_0_ = version == "HTTP/1.0";
   stage_ = Stage::body;
+  if (!check_head()) return false;
   const ServerOptions& options = server_.options();
   const std::string_view announced = header("Content-Length").value_or("0");
   std::uint64_t length = 0;
   std::from_chars(announced.data(), announced.data() + announced.size(), length);
-  const bool chunked = header("Transfer-Encoding").has_value();
+  chunked_ = header("Transfer-Encoding").has_value();
   // A proxy in front may disagree on where such a request ends.
-  if (!options.keep_alive || connection_.surplus || (chunked && header("Content-Length")))
+  if (!options.keep_alive || connection_.surplus || (chunked_ && header("Content-Length")))
     add_header("Connection", "close");
   if (connection_.surplus || server_.is_stopping()) {
+    if (options.greet) options.greet(*this);
     respond(options.refuse(connection_.surplus ? Refusal::connections : Refusal::stopping));
   } else {
     options.handle(*this);
   }
   if (length > options.body_bytes) respond(options.refuse(Refusal::body_size));
   // An early response spares reading the body, but closes the connection.
-  return stage_ != Stage::writing || (length == 0 && !chunked) || queue_response();
+  return stage_ != Stage::writing || (length == 0 && !chunked_) || queue_response();
 }
 
 bool Exchange::on_data(std::string_view data) {
@@ -93,6 +114,7 @@ bool Exchange::on_data(std::string_view data) {
 // Called again after each resume, until a response is queued.
 bool Exchange::on_complete() {
   if (stage_ == Stage::body) {
+    if (chunked_ && !check_head()) return false;  // for its trailers
     stage_ = Stage::working;
     connection_.deadline = source_ ? server_.now() + kHeartbeat : Clock::time_point::max();
     // The reservation stays, for the copy that the handler passes on.
@@ -244,7 +266,7 @@ void Exchange::wake_stream() {
   add_header("X-Accel-Buffering", "no");  // for nginx
   begin_response(200,
                  MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, read, this, nullptr),
-                 "text/event-stream", 0);
+                 "text/event-stream; charset=utf-8", 0);
   stage_ = Stage::streaming;
 }
 

@@ -36,14 +36,19 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   Exchange(Server& server, Connection& connection, std::string_view target);
 
   [[nodiscard]] const Target& target() const { return target_; }
-  // These four are for the request's handler and its body handler only.
+  // These six are for the request's handler and its body handler only.
   [[nodiscard]] std::string_view method() const { return method_; }
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;
   // All headers of this name, joined by commas.
   [[nodiscard]] std::string header_list(std::string_view name) const;
   [[nodiscard]] std::string peer() const;
+  // That of an absolute URL, or else the Host header; empty without either.
+  [[nodiscard]] std::string_view host() const;
+  [[nodiscard]] bool is_http_1_0() const { return http_1_0_; }
 
   void read_body(BodyHandler then) { on_body_ = std::move(then); }
+  // For a body that has grown since it arrived. False: the server's buffers have no room for it.
+  [[nodiscard]] bool reserve(std::size_t bytes) { return reserved_.resize(bytes); }
   // For whichever response follows.
   void add_header(const char* name, std::string value);
   void respond(Response response);
@@ -65,7 +70,8 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   enum class Stage : std::uint8_t { head, body, working, writing, streaming, over };
 
   // These return false to close the connection.
-  bool on_head(std::string_view method);
+  bool on_head(std::string_view method, std::string_view version);
+  bool check_head();
   bool on_data(std::string_view data);
   bool on_complete();
   bool on_deadline();
@@ -91,6 +97,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   std::string_view method_;
   Stage stage_ = Stage::head;
   bool suspended_ = false;
+  bool http_1_0_ = false, chunked_ = false;
   BodyHandler on_body_;
   std::string bytes_;  // the request's body, and then the response's
   Reservation reserved_;

@@ -34,7 +34,15 @@ Target parse_target(std::string_view text) {
   Target target;
   std::string_view path = take_until(text, '?');
   target.well_formed = path.starts_with('/');
-  if (target.well_formed) path.remove_prefix(1);
+  if (target.well_formed) {
+    path.remove_prefix(1);
+  } else if (const std::string start = lower_case(path.substr(0, 8));
+             start.starts_with("http://") || start == "https://") {
+    path.remove_prefix(start.find("//") + 2);
+    target.authority = take_until(path, '/');
+    target.well_formed =
+        !target.authority.empty() && target.authority.find('@') == std::string::npos;
+  }
   target.segments.reserve(4);
   for (bool more = true; more;) {
     more = path.find('/') != std::string_view::npos;

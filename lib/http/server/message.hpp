@@ -15,6 +15,7 @@ struct Target {
 
   std::vector<std::string> segments;  // at least one; "/a/" has "a" and ""
   std::multimap<std::string, std::string> parameters;
+  std::string authority;    // of an absolute URL, which replaces the Host header
   bool well_formed = true;  // false: a `%` lacked its digits and was kept, or the first `/` did
 };
 

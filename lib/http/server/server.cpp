@@ -61,13 +61,14 @@ struct Server::Callbacks {
     return nullptr;
   }
 
-  static MHD_Result on_request(void*, MHD_Connection*, const char*, const char* method, const char*,
-                               const char* data, std::size_t* size, void** context) try {
+  static MHD_Result on_request(void*, MHD_Connection*, const char*, const char* method,
+                               const char* version, const char* data, std::size_t* size,
+                               void** context) try {
     const auto* const connection = static_cast<Connection*>(*context);
     if (connection == nullptr || connection->cut) return MHD_NO;
     Exchange& exchange = *connection->exchange;
     if (exchange.stage_ == Exchange::Stage::head)
-      return exchange.on_head(method) ? MHD_YES : MHD_NO;
+      return exchange.on_head(method, version) ? MHD_YES : MHD_NO;
     if (*size > 0) return exchange.on_data({data, std::exchange(*size, 0)}) ? MHD_YES : MHD_NO;
     return exchange.on_complete() ? MHD_YES : MHD_NO;
   } catch (const std::exception&) {
@@ -90,9 +91,10 @@ struct Server::Callbacks {
   }
 };
 
-Server::Server(ServerOptions options)
+Server::Server(ServerOptions options, std::shared_ptr<Mailbox> mailbox)
     : options_(std::move(options)),
       tls_(options_.tls),
+      mailbox_(std::move(mailbox)),
       budget_(std::make_shared<Budget>(options_.buffered_bytes)) {}
 
 Server::~Server() {
@@ -130,6 +132,7 @@ Status Server::start(Listener listener) {
       !events_.add(MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
                    os::Interest::input, nullptr) ||
       !events_.add(mailbox_->descriptor(), os::Interest::input, mailbox_.get()) ||
+      !events_.add(handshakes_.descriptor(), os::Interest::input, &handshakes_) ||
       !events_.add(listener_.socket.get(), os::Interest::input, &listener_))
     return {Errc::exhausted, "the HTTP server lacks descriptors or memory; raise ulimit -n"};
   try {
@@ -205,6 +208,8 @@ void Server::run_once() {
       run_posted();
     } else if (tag == &listener_) {
       newcomers = true;
+    } else if (tag == &handshakes_) {
+      handshakes_.resume_ready();
     } else if (tag == &closing_) {
       drain_closing();
     } else if (tag != nullptr) {
@@ -215,6 +220,7 @@ void Server::run_once() {
   if (newcomers && is_listening()) accept_some();
   if (now_ >= next_check_) check_deadlines();
   MHD_run(daemon_);  // last, as nothing else wakes it for the connections that were resumed
+  handshakes_.suspend_stalled();
   if (close_.begun()) close_.step();
 }
 
@@ -270,6 +276,7 @@ Connection& Server::on_open(MHD_Connection* handle) {
     const auto* info = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_GNUTLS_SESSION);
     gnutls_credentials_set(static_cast<gnutls_session_t>(info->tls_session), GNUTLS_CRD_CERTIFICATE,
                            connection.credentials.get());
+    handshakes_.begin(connection);
   }
   return connection;
 }
@@ -284,6 +291,7 @@ void Server::on_idle(Connection& connection) {
 // The socket is still open.
 void Server::on_close(Connection& connection) {
   on_idle(connection);
+  handshakes_.end(connection);
   const int socket = connection.socket;
   const bool was_cut = connection.cut;
   if (!was_cut && !connection.surplus) --admitted_;
@@ -300,6 +308,7 @@ void Server::cut(Connection& connection) {
   if (std::exchange(connection.cut, true)) return;
   if (!connection.surplus) --admitted_;
   ::shutdown(connection.socket, SHUT_RDWR);
+  handshakes_.end(connection);
   if (connection.exchange) connection.exchange->on_end();
 }
 

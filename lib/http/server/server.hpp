@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "http/server/exchange.hpp"
+#include "http/server/handshakes.hpp"
 #include "http/server/listener.hpp"
 #include "http/server/mailbox.hpp"
 #include "http/server/tls.hpp"
@@ -22,6 +23,9 @@ namespace shardbus::http {
 // Why the server answers by itself. Only after the last two may the request have had an effect.
 enum class Refusal : std::uint8_t {
   connections,
+  head_size,
+  malformed,
+  transfer_coding,
   body_size,
   slow,
   request_memory,
@@ -36,6 +40,7 @@ struct ServerOptions {
   bool keep_alive = true;
   std::size_t connections = 0;
   std::size_t connection_bytes = 0;  // for the head of a request, and for I/O
+  std::size_t head_bytes = 0;        // of those, so that a response fits; 0: heads are not checked
   std::size_t body_bytes = 0;
   std::size_t buffered_bytes = 0;
   milliseconds request_timeout{};
@@ -44,6 +49,8 @@ struct ServerOptions {
   milliseconds linger{};       // see GracefulClose
   std::function<void(Exchange&)> handle{};  // called when the head has arrived; must not block
   std::function<Response(Refusal)> refuse{};
+  // Before a request is refused in place of `handle`. It may add headers, or respond.
+  std::function<void(Exchange&)> greet{};
 };
 
 // Threads: the public functions are safe from any once `start` has returned.
@@ -53,7 +60,8 @@ class Server {
   static constexpr std::size_t kSpareConnections = 64;
   static constexpr int kStatusEnd = 600;
 
-  explicit Server(ServerOptions options);
+  explicit Server(ServerOptions options,
+                  std::shared_ptr<Mailbox> mailbox = std::make_shared<Mailbox>());
   // Answers the open requests, and gives their clients up to a second to read that.
   ~Server();
   Server(const Server&) = delete;
@@ -110,13 +118,14 @@ class Server {
 
   const ServerOptions options_;
   TlsIdentity tls_;
-  const std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
+  const std::shared_ptr<Mailbox> mailbox_;
   const std::shared_ptr<Budget> budget_;
   Listener listener_;
   os::Poller events_;
   MHD_Daemon* daemon_ = nullptr;
   std::list<Connection> connections_;  // by `idle_since`
   std::list<Closing> closing_;
+  Handshakes handshakes_;
   bool accepting_ = true;
   Clock::time_point now_{}, next_check_{}, stop_by_ = Clock::time_point::max();
   std::atomic<std::size_t> admitted_{0};  // connections that are neither surplus nor cut
