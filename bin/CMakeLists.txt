@@ -31,11 +31,13 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
                ctl/store/render.cpp ctl/store/backup.cpp ctl/store/repair.cpp
                ctl/store/archive_input.cpp ctl/store/backup_folder.cpp ctl/store/catalogue.cpp
                ctl/spread.cpp ctl/keys/command.cpp ctl/bench/hotkey/command.cpp
-               ctl/databases/commands.cpp ctl/databases/report.cpp ctl/databases/plan.cpp)
+               ctl/databases/commands.cpp ctl/databases/report.cpp ctl/databases/plan.cpp
+               ctl/confirmation.cpp ctl/releases/check.cpp ctl/releases/commands.cpp
+               ctl/releases/description_file.cpp ctl/releases/retire.cpp ctl/releases/survey.cpp)
 target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
 
 # Code that runs once per message, in a broker or a benchmark, is fully optimised.
-shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp common/nearest.cpp
+shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp
                       common/process.cpp common/secrets.cpp common/words.cpp
                       $<TARGET_OBJECTS:shardbus_os>)
 shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
@@ -47,11 +49,12 @@ target_link_libraries(shardbus_load PRIVATE shardbus_tools)
 shardbus_tool_library(shardbus_bench_nodes ctl/bench/cluster_in_process.cpp
                       ctl/bench/handoff_cluster.cpp ctl/bench/io_load.cpp
                       ctl/bench/hotkey/open_load.cpp ctl/bench/hotkey/rebuilds.cpp
-                      ctl/keys/key_column.cpp ctl/keys/key_lines.cpp ctl/keys/key_sample.cpp
+                      ctl/keys/key_column.cpp ctl/text_lines.cpp ctl/keys/key_sample.cpp
                       ctl/keys/table_signs.cpp)
 shardbus_tool_library(shardbus_render ctl/id_text.cpp ctl/payload_json.cpp ctl/render.cpp
                       ctl/render_moves.cpp ctl/render_traffic.cpp ctl/plan_load.cpp
-                      ctl/problems.cpp ctl/workers/report.cpp)
+                      ctl/problems.cpp ctl/workers/report.cpp ctl/releases/render.cpp
+                      ctl/releases/report.cpp)
 
 shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_line.cpp
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp

@@ -1,4 +1,5 @@
-// shardbusctl: looks at a cluster, calls entities, measures. bin/docs/shardbusctl.md is its manual.
+// shardbusctl: looks at a cluster, calls entities, measures. lib/docs/observe/shardbusctl.md is its
+// manual.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cctype>
@@ -19,6 +20,7 @@
 #include "ctl/keygen.hpp"
 #include "ctl/keys/command.hpp"
 #include "ctl/partitions.hpp"
+#include "ctl/releases/commands.hpp"
 #include "ctl/session.hpp"
 #include "ctl/spread.hpp"
 #include "ctl/store/commands.hpp"
@@ -73,6 +75,10 @@ std::string did_you_mean(std::string_view word, const std::vector<std::string>& 
   return near.empty() ? "" : "; did you mean " + near + "?";
 }
 
+bool takes_arguments(const CLI::App& command) {
+  return !command.get_options([](const CLI::Option* one) { return one->get_positional(); }).empty();
+}
+
 // What is wrong with the first word that neither the program nor its command knows, and whether it
 // is near one that they do; empty: all are known. The parser may say that something else is
 // missing.
@@ -99,8 +105,9 @@ std::string unknown_word(const CLI::App& program, const std::vector<std::string>
     }
     std::vector<std::string> commands;
     for (const CLI::App* one : command->get_subcommands({})) commands.push_back(one->get_name());
-    if (commands.empty()) continue;  // an argument of the command
-    if (std::ranges::find(commands, words[i]) == commands.end())
+    const bool is_command = std::ranges::find(commands, words[i]) != commands.end();
+    if (!is_command && (commands.empty() || takes_arguments(*command))) continue;
+    if (!is_command)
       return "a command is required; '" + words[i] + "' is none" + did_you_mean(words[i], commands);
     command = command->get_subcommand(words[i]);
     add_flags(*command);
@@ -152,6 +159,7 @@ int run(int count, char** arguments) {
     add_globals(app, globals);
     add_commands(app, globals);
     add_store_commands(app, globals);
+    add_release_commands(app, globals);
     add_spread(app, globals);
     add_partition_commands(app, globals);
     add_keys(app, globals);

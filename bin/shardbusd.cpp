@@ -1,4 +1,5 @@
-// shardbusd: one node of a cluster as a process of its own. bin/docs/running.md is its manual.
+// shardbusd: one node of a cluster as a process of its own. lib/docs/deploy/running.md is its
+// manual.
 #include <unistd.h>
 
 #include <algorithm>

@@ -23,4 +23,10 @@ MemberReplies ask_members(Session& session, std::string_view method, std::string
   return replies;
 }
 
+bool is_older_than_0_4(const Json& node) {
+  const std::string version = node.value("version", "");
+  return version.empty() || version.starts_with("0.1.") || version.starts_with("0.2.") ||
+         version.starts_with("0.3.");
+}
+
 }  // namespace shardbusctl

@@ -10,4 +10,7 @@ namespace shardbusctl {
 MemberReplies ask_members(Session& session, std::string_view method,
                           std::string_view payload = kNilPayload);
 
+// `node` is its status, or its row of `members`.
+bool is_older_than_0_4(const Json& node);
+
 }  // namespace shardbusctl

@@ -13,6 +13,7 @@ void group_commands(CLI::App& app) {
         {"status", "members", "workers", "shards", "stats", "events", "top", "wait"});
   group("for entities",
         {"where", "tell", "enqueue", "ask", "watch", "activate", "passivate", "entities"});
+  group("for deployments", {"describe", "releases"});
   group("to move shards",
         {"handoffs", "plan", "apply", "move", "unpin", "rebalance", "moves", "history"});
   group("for hot keys", {"hot", "spread", "split", "merge", "isolate", "partitions", "keys"});

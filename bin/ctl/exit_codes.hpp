@@ -1,4 +1,5 @@
-// How shardbusctl ends. Scripts act on these numbers; bin/docs/shardbusctl.md explains them.
+// How shardbusctl ends. Scripts act on these numbers; lib/docs/observe/shardbusctl.md explains
+// them.
 #pragma once
 
 #include <array>
@@ -26,7 +27,7 @@ inline constexpr std::array kExitTable{
     ExitRow{Exit::usage, "wrong command, flag, or JSON; nothing was sent"},
     ExitRow{Exit::unreachable, "no node could be reached"},
     ExitRow{Exit::unknown_outcome, "an error after which the message may have had its effect"},
-    ExitRow{Exit::not_met, "a wait ran out of time, or a benchmark failed its own checks"},
+    ExitRow{Exit::not_met, "a wait ran out of time, or a check or a confirmation failed"},
 };
 
 }  // namespace shardbusctl

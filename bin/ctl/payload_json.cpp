@@ -24,6 +24,8 @@ using shardbus::Status;
 // parser itself turns an integer above 64 bits into a rounded float.
 class Builder : public nlohmann::json_sax<Json> {
  public:
+  explicit Builder(std::size_t depth_max) : depth_max_(depth_max) {}
+
   bool null() override { return add(nullptr); }
   bool boolean(bool value) override { return add(value); }
   bool number_integer(number_integer_t value) override { return add(value); }
@@ -72,8 +74,8 @@ class Builder : public nlohmann::json_sax<Json> {
     return true;
   }
   bool open(Json value) {
-    if (open_.size() == kMaxDepth)
-      return refuse("nested more than " + std::to_string(kMaxDepth) + " deep");
+    if (open_.size() == depth_max_)
+      return refuse("nested more than " + std::to_string(depth_max_) + " deep");
     open_.push_back(place(std::move(value)));
     keys_.emplace_back();
     return true;
@@ -84,6 +86,7 @@ class Builder : public nlohmann::json_sax<Json> {
     return true;
   }
 
+  std::size_t depth_max_;
   Json root_;
   // Into root_. A container grows only while it is the last one here, so the pointers stay good.
   std::vector<Json*> open_;
@@ -350,8 +353,8 @@ void write_times_as_text(Json& value) {
   }
 }
 
-Result<std::string> json_to_msgpack(std::string_view text) {
-  Builder builder;
+Result<std::string> json_to_msgpack(std::string_view text, std::size_t depth_max) {
+  Builder builder(depth_max);
   if (!Json::sax_parse(text, &builder)) {
     const bool words = !text.empty() && std::isalpha(static_cast<unsigned char>(text.front())) != 0;
     return Status(Errc::invalid_argument,
@@ -364,11 +367,11 @@ Result<std::string> json_to_msgpack(std::string_view text) {
   return std::string(buffer.data(), buffer.size());
 }
 
-Result<Json> msgpack_to_json(std::string_view payload) {
+Result<Json> msgpack_to_json(std::string_view payload, std::size_t depth_max) {
   if (payload.empty()) return Json(nullptr);
   try {
     const msgpack::unpack_limit limit(1U << 20, 1U << 20, UINT32_MAX, UINT32_MAX, UINT32_MAX,
-                                      kMaxDepth);
+                                      depth_max);
     std::size_t end = 0;
     const msgpack::object_handle handle =
         msgpack::unpack(payload.data(), payload.size(), end, nullptr, nullptr, limit);

@@ -22,9 +22,10 @@ using Json = nlohmann::ordered_json;
 inline constexpr std::size_t kMaxDepth = 32;
 
 // Errors: invalid_argument with the place in the text.
-shardbus::Result<std::string> json_to_msgpack(std::string_view text);
+shardbus::Result<std::string> json_to_msgpack(std::string_view text,
+                                              std::size_t depth_max = kMaxDepth);
 // An empty payload is null. Errors: decode_failed where the bytes are not one msgpack value.
-shardbus::Result<Json> msgpack_to_json(std::string_view payload);
+shardbus::Result<Json> msgpack_to_json(std::string_view payload, std::size_t depth_max = kMaxDepth);
 // Replaces each timestamp of the years 0 to 9999 with an RFC 3339 string in UTC.
 void write_times_as_text(Json& value);
 

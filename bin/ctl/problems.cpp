@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "ctl/id_text.hpp"
 #include "ctl/render.hpp"
 
 namespace shardbusctl {
@@ -12,6 +13,9 @@ namespace {
 // The console's banner has the same limits, in problems.js.
 constexpr int kRecentFailureMs = 60'000;
 constexpr int kOldOutboxMs = 60'000;
+
+// Longer than for a failure, because no caller hears of a dead letter.
+constexpr int kNewDeadLetterMs = 3'600'000;
 
 std::string first_few(const std::set<std::string>& names) {
   constexpr std::size_t kNamed = 5;
@@ -24,22 +28,45 @@ std::string first_few(const std::set<std::string>& names) {
   return text;
 }
 
+// `release` is null if no known release has what is needed.
+std::string remedy_for_waiting(const std::string& type, const Json& release) {
+  if (release.is_null()) return "; start a host that has it";
+  return "; run release " + cell(release) + " again, or retire it (see `shardbusctl releases " +
+         shell_word(type) + "`)";
+}
+
 void add_waiting(Problems& problems, const Json& rows) {
   struct Waiting {
     std::uint64_t entities = 0;
     std::set<std::string> reasons;
   };
-  std::map<std::string, Waiting> by_type;
+  std::map<std::pair<std::string, std::string>, Waiting> by_type_and_remedy;
   for (const Json& row : rows) {
-    Waiting& waiting = by_type[cell(row.at("type"))];
+    const bool names_need = row.contains("needs");  // A node older than 0.4.0 does not.
+    const std::string remedy =
+        names_need ? remedy_for_waiting(row.at("type"), row.at("release")) : "";
+    Waiting& waiting = by_type_and_remedy[{cell(row.at("type")), remedy}];
     waiting.entities += row.at("entities").get<std::uint64_t>();
-    waiting.reasons.insert(cell(row.at("why")));
+    waiting.reasons.insert(names_need ? "no host has " + cell(row.at("needs"))
+                                      : cell(row.at("why")));
   }
-  for (const auto& [type, waiting] : by_type) {
-    problems.push_back(std::to_string(waiting.entities) + " " + type +
+  for (const auto& [key, waiting] : by_type_and_remedy) {
+    problems.push_back(std::to_string(waiting.entities) + " " + key.first +
                        (waiting.entities == 1 ? " entity waits: " : " entities wait: ") +
-                       first_few(waiting.reasons));
+                       first_few(waiting.reasons) + key.second);
   }
+}
+
+// If a node does not give the age of its latest letter, that letter may be new.
+void add_new_dead_letters(Problems& problems, const Json& report) {
+  const Json& count = report.at("dead_letters");
+  const Json age = report.value("dead_letter_ago_ms", Json());
+  if (count == 0 || (age.is_number() && age >= kNewDeadLetterMs)) return;
+  problems.push_back(
+      cell(count) +
+      (count == 1 ? " message has become a dead letter" : " messages have become dead letters") +
+      " since startup" + (age.is_number() ? ", the latest " + age_text(age) + " ago" : "") +
+      " (see `shardbusctl dead-letters`)");
 }
 
 }  // namespace
@@ -69,6 +96,7 @@ Problems application_problems(const Json& report) {
     problems.push_back("Handlers failed in the last minute: " + first_few(failing) +
                        " (see `shardbusctl workers --failures`)");
   }
+  add_new_dead_letters(problems, report);
   if (const Json& age = report.at("outbox_oldest_ms"); age.is_number() && age >= kOldOutboxMs) {
     problems.push_back("An outbox message has waited for " +
                        std::to_string(age.get<std::uint64_t>() / 60'000) + " min");

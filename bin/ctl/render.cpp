@@ -134,6 +134,14 @@ std::string cell(const Json& value) {
   return value.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
+std::string age_text(std::int64_t ms) {
+  const std::int64_t seconds = std::max<std::int64_t>(ms, 0) / 1000;
+  for (const auto& [length, unit] : {std::pair{86'400, " d"}, {3600, " h"}, {60, " min"}}) {
+    if (seconds / length >= 2) return std::to_string(seconds / length) + unit;
+  }
+  return std::to_string(seconds) + " s";
+}
+
 std::string render_records(const Json& records) {
   if (records.empty()) return "none\n";
   std::vector<std::vector<std::string>> rows(records.size() + 1);

@@ -2,6 +2,7 @@
 // TTY.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,9 @@ std::string table(const std::vector<std::vector<std::string>>& rows);
 
 // A value as one cell: text without quotes, "-" for nil, "3/a/12" for a generation.
 std::string cell(const Json& value);
+
+// In the largest unit that gives at least two: "90 s", "3 min", "5 h" or "2 d".
+std::string age_text(std::int64_t ms);
 
 // Objects with the same keys as a table; "none" if there are none.
 std::string render_records(const Json& records);

@@ -76,6 +76,7 @@ conformance openjdk-17-jdk-headless command:javac
 conformance maven           command:mvn
 postgres postgresql         program:initdb
 restarts nginx-light        program:nginx
+restarts haproxy            program:haproxy
 chaos   iproute2            program:ip
 chaos   nftables            program:nft
 tidy    clang-format        program:clang-format
@@ -148,7 +149,7 @@ shardbus_is_present() {
   case $2 in
     program:c++) command -v "${CXX:-c++}" ;;
     program:initdb) command -v initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
-    program:nginx) PATH=$PATH:/usr/sbin command -v nginx ;;
+    program:nginx | program:haproxy) PATH=$PATH:/usr/sbin command -v "${2#*:}" ;;
     program:*) command -v "${2#*:}" ;;
     header:*) shardbus_has_header "${2#*:}" ;;
     python:*) "$shardbus_python" -c "import ${2#*:}" ;;

@@ -18,7 +18,7 @@ groups:
           summary: >-
             Shard {{ $labels.type }}:{{ $labels.shard }} on {{ $labels.node }} takes
             {{ $value | humanize }} messages/s, over ten times the mean of its type
-          runbook: bin/docs/runbook.md#shardbushotshard
+          runbook: lib/docs/recover/runbook.md#shardbushotshard
 
       # Compared with the other owners: of two nodes, none can exceed twice the mean of both.
       - alert: ShardbusHotNode
@@ -34,7 +34,7 @@ groups:
           summary: >-
             {{ $labels.node }} takes {{ $value | humanize }} messages/s, over three times the mean
             of the other nodes
-          runbook: bin/docs/runbook.md#shardbushotnode
+          runbook: lib/docs/recover/runbook.md#shardbushotnode
 
       - alert: ShardbusRefusals
         expr: |
@@ -46,7 +46,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} messages/s fail with {{ $labels.reason }}"
-          runbook: bin/docs/runbook.md#shardbusrefusals
+          runbook: lib/docs/recover/runbook.md#shardbusrefusals
 
       - alert: ShardbusSaturated
         expr: shardbus_resource_used / (shardbus_resource_limit > 0) > 0.7
@@ -56,7 +56,7 @@ groups:
           summary: >-
             {{ $labels.resource }} on {{ $labels.node }} is at {{ $value | humanizePercentage }}
             of its limit
-          runbook: bin/docs/runbook.md#shardbussaturated
+          runbook: lib/docs/recover/runbook.md#shardbussaturated
 
       - alert: ShardbusPoolSaturated
         expr: |
@@ -68,7 +68,7 @@ groups:
           summary: >-
             The {{ $labels.pool }} pool of {{ $labels.node }} is {{ $value | humanizePercentage }}
             busy and has a queue
-          runbook: bin/docs/runbook.md#shardbuspoolsaturated
+          runbook: lib/docs/recover/runbook.md#shardbuspoolsaturated
 
       - alert: ShardbusLongWaits
         expr: |
@@ -80,7 +80,7 @@ groups:
           summary: >-
             A tenth of the messages to {{ $labels.type }} on {{ $labels.node }} wait
             {{ $value | humanizeDuration }} or more for their handler
-          runbook: bin/docs/runbook.md#shardbuslongwaits
+          runbook: lib/docs/recover/runbook.md#shardbuslongwaits
 
       # By type, because the slowest shards change. A few slow asks a minute raise nothing.
       - alert: ShardbusSlowShards
@@ -93,7 +93,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A shard of {{ $labels.type }} has a P99 of {{ $value | humanizeDuration }}"
-          runbook: bin/docs/runbook.md#shardbusslowshards
+          runbook: lib/docs/recover/runbook.md#shardbusslowshards
 
       - alert: ShardbusHandlersFailing
         expr: |
@@ -102,7 +102,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} handlers/s fail on {{ $labels.node }}"
-          runbook: bin/docs/runbook.md#shardbushandlersfailing
+          runbook: lib/docs/recover/runbook.md#shardbushandlersfailing
 
   - name: shardbus-workers
     rules:
@@ -112,7 +112,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No worker hosts {{ $labels.type }}"
-          runbook: bin/docs/runbook.md#shardbustypeunhosted
+          runbook: lib/docs/recover/runbook.md#shardbustypeunhosted
 
       # Summed over the nodes, so that a shard's move does not restart the five minutes.
       - alert: ShardbusEntitiesWaiting
@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: >-
             Entities of {{ $labels.type }} wait for a worker with their version or method
-          runbook: bin/docs/runbook.md#shardbusentitieswaiting
+          runbook: lib/docs/recover/runbook.md#shardbusentitieswaiting
 
       - alert: ShardbusOutboxStalled
         expr: shardbus_outbox_oldest_seconds > 300
@@ -131,7 +131,7 @@ groups:
         annotations:
           summary: >-
             An outbox message on {{ $labels.node }} has waited for {{ $value | humanizeDuration }}
-          runbook: bin/docs/runbook.md#shardbusoutboxstalled
+          runbook: lib/docs/recover/runbook.md#shardbusoutboxstalled
 
   - name: shardbus-loss
     rules:
@@ -143,35 +143,35 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} lost the state of entities"
-          runbook: bin/docs/runbook.md#shardbusstateslost
+          runbook: lib/docs/recover/runbook.md#shardbusstateslost
 
       - alert: ShardbusTellsDropped
         expr: increase(shardbus_tells_dropped_total[15m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} dropped tells"
-          runbook: bin/docs/runbook.md#shardbustellsdropped
+          runbook: lib/docs/recover/runbook.md#shardbustellsdropped
 
       - alert: ShardbusDeadLetters
         expr: increase(shardbus_dead_letters_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} gave up on outbox messages"
-          runbook: bin/docs/runbook.md#shardbusdeadletters
+          runbook: lib/docs/recover/runbook.md#shardbusdeadletters
 
       - alert: ShardbusShardsFenced
         expr: increase(shardbus_shards_fenced_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} lost shards to a newer owner"
-          runbook: bin/docs/runbook.md#shardbusshardsfenced
+          runbook: lib/docs/recover/runbook.md#shardbusshardsfenced
 
       - alert: ShardbusMovesRefused
         expr: increase(shardbus_moves_refused_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Shards cannot leave {{ $labels.node }} without losing state"
-          runbook: bin/docs/runbook.md#shardbusmovesrefused
+          runbook: lib/docs/recover/runbook.md#shardbusmovesrefused
 
   - name: shardbus-cluster
     rules:
@@ -181,7 +181,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
-          runbook: bin/docs/runbook.md#shardbusnodedown
+          runbook: lib/docs/recover/runbook.md#shardbusnodedown
 
       - alert: ShardbusNodeNotReady
         expr: shardbus_ready == 0
@@ -189,14 +189,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} is not ready"
-          runbook: bin/docs/runbook.md#shardbusnodenotready
+          runbook: lib/docs/recover/runbook.md#shardbusnodenotready
 
       - alert: ShardbusNodeRestarting
         expr: resets(shardbus_uptime_seconds[30m]) >= 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} restarted {{ $value }} times in 30 minutes"
-          runbook: bin/docs/runbook.md#shardbusnoderestarting
+          runbook: lib/docs/recover/runbook.md#shardbusnoderestarting
 
       - alert: ShardbusMembersUnreachable
         expr: max by (cluster) (shardbus_members_unreachable) > 0
@@ -204,7 +204,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Members of {{ $labels.cluster }} are unreachable and have not been removed"
-          runbook: bin/docs/runbook.md#shardbusmembersunreachable
+          runbook: lib/docs/recover/runbook.md#shardbusmembersunreachable
 
       - alert: ShardbusNoCoordinator
         expr: max by (cluster) (shardbus_has_coordinator) == 0
@@ -212,7 +212,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.cluster }} has no coordinator"
-          runbook: bin/docs/runbook.md#shardbusnocoordinator
+          runbook: lib/docs/recover/runbook.md#shardbusnocoordinator
 
       - alert: ShardbusSplitBrain
         expr: sum by (cluster) (shardbus_coordinator) > 1
@@ -220,7 +220,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.cluster }} has {{ $value }} coordinators"
-          runbook: bin/docs/runbook.md#shardbussplitbrain
+          runbook: lib/docs/recover/runbook.md#shardbussplitbrain
 
       - alert: ShardbusHandoffsStuck
         expr: max by (cluster) (shardbus_handoffs_open) > 0
@@ -228,7 +228,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shards of {{ $labels.cluster }} have been moving for 30 minutes"
-          runbook: bin/docs/runbook.md#shardbushandoffsstuck
+          runbook: lib/docs/recover/runbook.md#shardbushandoffsstuck
 
   - name: shardbus-store
     rules:
@@ -237,7 +237,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The database has lost acknowledged writes of {{ $labels.node }}"
-          runbook: bin/docs/runbook.md#shardbusstorerolledback
+          runbook: lib/docs/recover/runbook.md#shardbusstorerolledback
 
       - alert: ShardbusStoreUnavailable
         expr: shardbus_store_available == 0
@@ -245,7 +245,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} cannot use its store"
-          runbook: bin/docs/runbook.md#shardbusstoreunavailable
+          runbook: lib/docs/recover/runbook.md#shardbusstoreunavailable
 
       - alert: ShardbusStoreErrors
         expr: |
@@ -256,14 +256,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Writes or lease renewals of {{ $labels.node }} keep failing"
-          runbook: bin/docs/runbook.md#shardbusstoreerrors
+          runbook: lib/docs/recover/runbook.md#shardbusstoreerrors
 
       - alert: ShardbusRecoveryFailing
         expr: increase(shardbus_recovery_failures_total[15m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} cannot load stored entities"
-          runbook: bin/docs/runbook.md#shardbusrecoveryfailing
+          runbook: lib/docs/recover/runbook.md#shardbusrecoveryfailing
 
       - alert: ShardbusSlowCommits
         expr: |
@@ -275,7 +275,7 @@ groups:
           summary: >-
             A tenth of the commits of {{ $labels.node }} take {{ $value | humanizeDuration }}
             or more
-          runbook: bin/docs/runbook.md#shardbusslowcommits
+          runbook: lib/docs/recover/runbook.md#shardbusslowcommits
 
       # Any steady load keeps one connection busy, as each commit takes what has accumulated.
       - alert: ShardbusStorePoolBusy
@@ -287,4 +287,4 @@ groups:
           summary: >-
             {{ $labels.node }} uses {{ $value | humanizePercentage }} of its connections to
             database {{ $labels.database }}
-          runbook: bin/docs/runbook.md#shardbusstorepoolbusy
+          runbook: lib/docs/recover/runbook.md#shardbusstorepoolbusy

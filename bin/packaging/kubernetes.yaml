@@ -1,4 +1,5 @@
-# A cluster of three nodes. bin/docs/deployment.md says how to create its image and its Secret.
+# A cluster of three nodes. lib/docs/deploy/deployment.md says how to create its image and its
+# Secret.
 apiVersion: v1
 kind: Service
 metadata:

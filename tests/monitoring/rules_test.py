@@ -49,11 +49,11 @@ def test_every_alert_fires_in_some_case():
 
 
 def test_every_alert_links_to_its_own_runbook_entry():
-    runbook = (SOURCE / "bin/docs/runbook.md").read_text()
+    runbook = (SOURCE / "lib/docs/recover/runbook.md").read_text()
     entries = dict(re.findall(r"^### (\w+)\n(\w+)", runbook, re.MULTILINE))
     assert list(entries) == list(RULES)
     for alert, rule in RULES.items():
-        assert rule["annotations"]["runbook"] == f"bin/docs/runbook.md#{alert.lower()}"
+        assert rule["annotations"]["runbook"] == f"lib/docs/recover/runbook.md#{alert.lower()}"
         assert entries[alert].lower() == rule["labels"]["severity"], alert
 
 

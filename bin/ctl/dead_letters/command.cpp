@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "common/nearest.hpp"
+#include "ctl/ask_members.hpp"
 #include "ctl/dead_letters/bulk.hpp"
 #include "ctl/dead_letters/redelivery.hpp"
 #include "ctl/operate.hpp"
@@ -22,19 +23,12 @@ struct LetterArguments {
   std::string operation;
 };
 
-// Such a node ignores `$redeliver` and `numbers`. `node` is its status, or its row of `members`.
-bool predates_redelivery(const Json& node) {
-  const std::string version = node.value("version", "");
-  return version.empty() || version.starts_with("0.1.") || version.starts_with("0.2.") ||
-         version.starts_with("0.3.");
-}
-
-// Any member may own a receiver.
+// An older node ignores `$redeliver` and `numbers`. Any member may own a receiver.
 std::optional<std::string> member_without_redelivery(Session& session) {
   const Json members = session.ask_node("", "members", nullptr);
   if (members.empty()) require_cluster(session);
   for (const Json& member : members) {
-    if (predates_redelivery(member)) return member.at("name").get<std::string>();
+    if (is_older_than_0_4(member)) return member.at("name").get<std::string>();
   }
   return std::nullopt;
 }
@@ -47,7 +41,7 @@ std::optional<std::string> member_without_redelivery(Session& session) {
 
 void require_listed_removal(Session& session) {
   const Json status = session.ask_node("", "status", nullptr);
-  if (predates_redelivery(status))
+  if (is_older_than_0_4(status))
     refuse_older_node(status.value("node", ""), "--remove-through NUMBER");
 }
 

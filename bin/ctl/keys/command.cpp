@@ -12,10 +12,10 @@
 #include <shardbus/offline_placement.hpp>
 
 #include "ctl/id_text.hpp"
-#include "ctl/keys/key_lines.hpp"
 #include "ctl/keys/key_sample.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
+#include "ctl/text_lines.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -40,10 +40,10 @@ KeySample load_sample(const KeysArguments& given) {
   const std::unique_ptr<std::FILE, decltype(close)> file(
       piped ? nullptr : std::fopen(given.file.c_str(), "rb"), close);
   try {
-    if (!piped && file == nullptr) throw KeyInputError(std::strerror(errno));
+    if (!piped && file == nullptr) throw TextInputError(std::strerror(errno));
     return read_key_sample(piped ? stdin : file.get(), given.file, given.shards, given.exact,
                            given.column);
-  } catch (const KeyInputError& error) {
+  } catch (const TextInputError& error) {
     fail(Exit::usage, (piped ? "stdin" : given.file) + ": " + error.what());
   }
 }

@@ -102,12 +102,12 @@ std::optional<std::string_view> KeyColumn::add(std::string_view line, std::uint6
 void KeyColumn::finish() const {
   if (row_.open) refuse_row("opens a quote that does not end; close it");
   if (!header_.empty()) return;
-  throw KeyInputError("no header has a column '" + name_ +
-                      "'; check --column against the first line, which is: " + first_line_);
+  throw TextInputError("no header has a column '" + name_ +
+                       "'; check --column against the first line, which is: " + first_line_);
 }
 
 void KeyColumn::refuse_row(const std::string& why) const {
-  throw KeyInputError("line " + std::to_string(row_line_) + " " + why);
+  throw TextInputError("line " + std::to_string(row_line_) + " " + why);
 }
 
 }  // namespace shardbusctl

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "ctl/keys/key_lines.hpp"
+#include "ctl/text_lines.hpp"
 
 namespace shardbusctl {
 
@@ -15,7 +15,7 @@ std::string plain_name(std::string_view name);
 
 // The header is the first line with a cell of that name, and it shows the separator. A row that
 // does not fit it is an error, because its key could come from another column. Throws
-// KeyInputError.
+// TextInputError.
 class KeyColumn {
  public:
   explicit KeyColumn(std::string name) : name_(std::move(name)) {}

@@ -98,7 +98,8 @@ KeySample read_key_sample(std::FILE* file, const std::string& name, std::uint32_
   KeyColumn table(column);
   TableSigns signs(name);
   std::uint64_t lines = 0;
-  read_lines(file, [&](std::string_view line, std::uint64_t number) {
+  constexpr LineFormat kKeyLines{"one key per line", 1, "one key per line, of at most 256 bytes"};
+  read_lines(file, kKeyLines, [&](std::string_view line, std::uint64_t number) {
     if (!column.empty()) {
       const auto cell = table.add(line, number);
       if (!cell) return;
@@ -109,8 +110,8 @@ KeySample read_key_sample(std::FILE* file, const std::string& name, std::uint32_
     if (key.empty()) return;
     ++lines;
     if (key.size() > kKeyBytesMax) {
-      throw KeyInputError("line " + std::to_string(number) + " has " + std::to_string(key.size()) +
-                          " bytes, and an id at most 256; give one key per line, or use --column");
+      throw TextInputError("line " + std::to_string(number) + " has " + std::to_string(key.size()) +
+                           " bytes, and an id at most 256; give one key per line, or use --column");
     }
     if (!exact) {
       padded.note(key.size() != line.size(), number);
@@ -133,12 +134,12 @@ KeySample read_key_sample(std::FILE* file, const std::string& name, std::uint32_
   });
   if (!column.empty()) table.finish();
   if (!column.empty() && 2 * columns.lines > lines) {
-    throw KeyInputError("line " + std::to_string(columns.first) +
-                        " and most others have several columns; name the keys' header with "
-                        "--column, or use --exact if each line is one key");
+    throw TextInputError("line " + std::to_string(columns.first) +
+                         " and most others have several columns; name the keys' header with "
+                         "--column, or use --exact if each line is one key");
   }
   if (auto doubt = signs.finish()) sample.warnings.push_back(std::move(*doubt));
-  if (sample.hottest_lines == 0) throw KeyInputError("it has no keys; give one key per line");
+  if (sample.hottest_lines == 0) throw TextInputError("it has no keys; give one key per line");
   for (const Oddity& one : {padded, columns, quoted, foreign, keyless, totals}) {
     if (one.lines == 0) continue;
     const std::string more =

@@ -18,7 +18,7 @@ struct KeySample {
 
 // Empty lines are skipped, and unless `exact` blanks around a key are dropped. Distinct keys are
 // told apart by a 64-bit hash, in about 25 bytes each. An empty `column` means one key per line.
-// Throws KeyInputError, also if such a file is a table (see TableSigns) and is not `exact`.
+// Throws TextInputError, also if such a file is a table (see TableSigns) and is not `exact`.
 KeySample read_key_sample(std::FILE* file, const std::string& name, std::uint32_t shard_count,
                           bool exact, const std::string& column);
 

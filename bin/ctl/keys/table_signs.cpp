@@ -67,7 +67,7 @@ std::optional<std::string> TableSigns::finish() const {
   const bool names = has_column_names();
   if (columns &&
       ((named_as_table_ && !has_only_numbers(first_)) || (names && has_columns(first_)))) {
-    throw KeyInputError(
+    throw TextInputError(
         "most lines have several columns, and the first is '" + first_ +
         "'; name the keys' header with --column, or use --exact if each line is one key");
   }
@@ -77,7 +77,7 @@ std::optional<std::string> TableSigns::finish() const {
   const std::string subject = "the first line, '" + first_ + "', ";
   const std::string remedy = "; name it with --column, or use --exact if it is a key";
   if (named_as_table_ && (names || has_columns(first_) || (stands_out && lines_ >= kManyLines)))
-    throw KeyInputError(subject + "looks like a header" + remedy);
+    throw TextInputError(subject + "looks like a header" + remedy);
   if (!named_as_table_ && !names && !stands_out) return std::nullopt;
   return subject + "was counted as a key, but may be a header" + remedy;
 }

@@ -16,7 +16,8 @@ class TableSigns {
   explicit TableSigns(std::string_view file_name);
 
   void add(std::string_view line);
-  // After the last line: the warning about the first one, if any. Throws KeyInputError for a table.
+  // After the last line: the warning about the first one, if any. Throws TextInputError for a
+  // table.
   [[nodiscard]] std::optional<std::string> finish() const;
 
  private:

@@ -68,6 +68,7 @@ shardbus::BackupProgress watch_backup(const Globals& globals) {
 Json inventory_json(const BackupInfo& info, bool each_shard) {
   Json rows = Json::array();
   for (const ShardInventory& shard : info.shards) {
+    if (shard.type == kReleasesType) continue;
     const Json type = id_json(shard.type);
     if (each_shard || rows.empty() || rows.back()["type"] != type) rows.push_back({{"type", type}});
     Json& row = rows.back();
@@ -81,6 +82,14 @@ Json inventory_json(const BackupInfo& info, bool each_shard) {
     row["checksum"] = hex.data();
   }
   return rows;
+}
+
+std::uint64_t release_histories(const BackupInfo& info) {
+  std::uint64_t count = 0;
+  for (const ShardInventory& shard : info.shards) {
+    if (shard.type == kReleasesType) count += shard.entities;
+  }
+  return count;
 }
 
 std::string lost_messages_warning(const std::string& name) {
@@ -99,6 +108,7 @@ void show_backup(const Globals& globals, const BackupArguments& given,
                  {"damaged", info->damaged},          {"types", inventory_json(*info, false)}};
   for (const std::string& location : info->databases)
     result["databases"].push_back(id_json(location));
+  result["release_histories"] = release_histories(*info);
   if (given.shards) result["shards"] = inventory_json(*info, true);
   if (!given.lost.name.empty()) {
     result["restored_database"] = given.lost.name;

@@ -6,6 +6,9 @@
 
 namespace shardbusctl {
 
+// Its entities are the nodes' histories of releases. A backup keeps them, but they are no user's.
+inline constexpr std::string_view kReleasesType = "$releases";
+
 // Unlike `fail`, it does not take the database for a node.
 [[noreturn]] void fail_on_store(const shardbus::Status& error);
 

@@ -50,7 +50,9 @@ CatalogueEntry catalogue_entry(const std::string& file, const shardbus::BackupIn
                        info.bytes,
                        0,
                        info.damaged};
-  for (const shardbus::ShardInventory& shard : info.shards) entry.entities += shard.entities;
+  for (const shardbus::ShardInventory& shard : info.shards) {
+    if (shard.type != kReleasesType) entry.entities += shard.entities;
+  }
   return entry;
 }
 

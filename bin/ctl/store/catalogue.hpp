@@ -1,5 +1,5 @@
-// The list of the archives that `store backup` has written into a folder; bin/docs/backup.md has
-// its format. Errors end the command.
+// The list of the archives that `store backup` has written into a folder;
+// lib/docs/database/backup.md has its format. Errors end the command.
 #pragma once
 
 #include <filesystem>

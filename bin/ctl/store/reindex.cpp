@@ -57,7 +57,8 @@ class Reindex {
   static bool concerns_one_entity(const shardbus::Status& error) {
     using enum shardbus::Errc;
     const std::array codes{handler_failed, recovery_failed, too_large, rejected};
-    return std::ranges::count(codes, error.code()) > 0;
+    return std::ranges::count(codes, error.code()) > 0 ||
+           error.cause() == shardbus::kCauseNoRelease;
   }
 
   void finish_oldest() {

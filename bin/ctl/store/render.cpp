@@ -46,6 +46,8 @@ std::string render_backup(const Json& backup) {
     text += field_line(name, cell(backup.at(name)));
   for (const Json& location : backup.at("databases"))
     text += field_line("taken from", cell(location));
+  if (const Json& count = backup.at("release_histories"); count != 0)
+    text += field_line("releases", "of " + cell(count) + (count == 1 ? " type" : " types"));
   return text + "\n" + render_records(backup.at(backup.contains("shards") ? "shards" : "types"));
 }
 

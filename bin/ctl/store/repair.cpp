@@ -1,13 +1,11 @@
 #include "ctl/store/repair.hpp"
 
-#include <unistd.h>
-
 #include <CLI/CLI.hpp>
-#include <iostream>
 #include <nlohmann/json.hpp>
 #include <shardbus/store_repair.hpp>
 
 #include "ctl/commands.hpp"
+#include "ctl/confirmation.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/store/backup.hpp"
 
@@ -32,12 +30,9 @@ void confirm_acceptance(const shardbus::StoreOptions& options) {
   if (!age) fail_on_store(age.error());
   const std::string when =
       age->count() == 0 ? "at an unknown time" : std::to_string(age->count() / 1000) + " s ago";
-  std::cerr << "A node last wrote to this server " << when
-            << ".\nEvery write that it lacks will be lost, in all clusters of this database.\n"
-               "Accept it? [y/N] ";
-  std::string answer;
-  std::getline(std::cin, answer);
-  if (answer != "y" && answer != "Y" && answer != "yes")
+  if (!confirms("A node last wrote to this server " + when +
+                ".\nEvery write that it lacks will be lost, in all clusters of this database.\n"
+                "Accept it?"))
     fail(Exit::not_met, "not accepted; nothing was changed");
 }
 
@@ -93,9 +88,7 @@ void add_repair_commands(CLI::App& store, const Globals& globals) {
   accept.add_option("--store", given->store.url, "That one server.")->required()->type_name("URL");
   accept.add_flag("--yes", given->yes, "Do not ask first, even on a terminal.");
   accept.callback([&globals, given] {
-    const bool interactive =
-        ::isatty(STDIN_FILENO) != 0 && ::isatty(STDOUT_FILENO) != 0 && ::isatty(STDERR_FILENO) != 0;
-    if (interactive && !globals.json && !given->yes) confirm_acceptance(given->options(globals));
+    if (can_confirm(globals) && !given->yes) confirm_acceptance(given->options(globals));
     const auto age = shardbus::accept_store_history(given->options(globals));
     if (!age) fail_on_store(age.error());
     print(globals, {{"accepted", true}, {"age_ms", age->count()}}, [&](const Json&) {

@@ -10,28 +10,22 @@
 namespace shardbusctl {
 namespace {
 
-Json missing_members(const MemberReplies& replies) {
-  Json missing = Json::array();
-  for (const auto& [node, reply] : replies) {
-    if (reply) continue;
-    const shardbus::Status& error = reply.error();
-    const bool older = error.code() == shardbus::Errc::no_such_method;
-    missing.push_back({{"node", node},
-                       {"error", error.name()},
-                       {"text", older ? "its release does not report workers" : error.message()}});
-  }
-  return missing;
-}
-
-std::string render_missing_members(const Json& report) {
-  std::string text;
-  for (const Json& one : report.at("missing"))
-    text += "No report from " + cell(one.at("node")) + ": " + cell(one.at("text")) + "\n";
-  return text;
-}
+constexpr const char* kWithoutWorkers = "its release does not report workers";
 
 void append_rows(Json& all, const std::string& node, const Json& rows) {
   for (const Json& row : rows) all.emplace_back(Json{{"node", node}}).update(row);
+}
+
+// Null if there is none, or if a member that has made some does not say when.
+Json latest_dead_letter_age(const MemberReplies& replies) {
+  Json latest;
+  for (const auto& [node, reply] : replies) {
+    if (!reply || reply->at("dead_letters") == 0) continue;
+    const Json age = reply->value("dead_letter_ago_ms", Json());
+    if (age.is_null()) return nullptr;
+    if (latest.is_null() || age < latest) latest = age;
+  }
+  return latest;
 }
 
 // Ids are bin on the wire, even if they are text.
@@ -44,11 +38,33 @@ std::string types_with_versions(const Json& worker) {
   for (const Json& type : worker.at("types")) {
     text.append(text.empty() ? "" : ", ").append(cell(type.at("type")));
     if (!type.at("version").is_null()) text += " v" + cell(type.at("version"));
+    const Json numbers = worker.value("releases", Json::object());
+    const auto number = numbers.find(type.at("type").get<std::string>());
+    if (number != numbers.end()) text += " (release " + cell(*number) + ")";
   }
   return text;
 }
 
 }  // namespace
+
+Json missing_members(const MemberReplies& replies, const char* if_older) {
+  Json missing = Json::array();
+  for (const auto& [node, reply] : replies) {
+    if (reply) continue;
+    const shardbus::Status& error = reply.error();
+    const bool older = error.code() == shardbus::Errc::no_such_method;
+    missing.push_back(
+        {{"node", node}, {"error", error.name()}, {"text", older ? if_older : error.message()}});
+  }
+  return missing;
+}
+
+std::string render_missing_members(const Json& report) {
+  std::string text;
+  for (const Json& one : report.at("missing"))
+    text += "No report from " + cell(one.at("node")) + ": " + cell(one.at("text")) + "\n";
+  return text;
+}
 
 Json join_workers(const MemberReplies& replies) {
   Json all = {{"workers", Json::array()}, {"unhosted", Json::array()},
@@ -72,8 +88,9 @@ Json join_workers(const MemberReplies& replies) {
     for (const Json& type : worker.at("types")) shards += type.at("shards").get<std::uint64_t>();
     worker["shards"] = shards;
   }
+  all["dead_letter_ago_ms"] = latest_dead_letter_age(replies);
   all["problems"] = application_problems(all);
-  all["missing"] = missing_members(replies);
+  all["missing"] = missing_members(replies, kWithoutWorkers);
   return all;
 }
 
@@ -85,7 +102,7 @@ Json join_failures(const MemberReplies& replies) {
   for (Json& failure : failures) {
     for (Json& one : failure.at("latest")) one["id"] = readable_id(one.at("id"));
   }
-  return {{"failures", failures}, {"missing", missing_members(replies)}};
+  return {{"failures", failures}, {"missing", missing_members(replies, kWithoutWorkers)}};
 }
 
 std::string render_workers(const Json& report) {

@@ -29,7 +29,7 @@ The package is in no registry. To build it, set `SHARDBUS_URL` to the repository
     git clone "$SHARDBUS_URL" shardbus && shardbus/bin/package
 
 Then give the files in `shardbus/build/packages` to `pip install`, `npm install` or `tar -xf`,
-as `shardbus/bin/docs/installing.md` describes.
+as `shardbus/lib/docs/start/installing.md` describes.
 """
 
 

@@ -316,7 +316,8 @@ TEST_F(DaemonConfigTest, WhatTwoOptionsMakeWrongTogetherIsFoundWithoutAStart) {
 }
 
 std::string operators_guide(const std::string& page) {
-  std::ifstream stream(std::string(std::getenv("SHARDBUS_SOURCE_DIR")) + "/bin/docs/" + page);
+  std::ifstream stream(std::string(std::getenv("SHARDBUS_SOURCE_DIR")) + "/lib/docs/deploy/" +
+                       page);
   return {std::istreambuf_iterator<char>(stream), {}};
 }
 

@@ -128,7 +128,7 @@ TEST(RenderTest, AnswersWithFieldsThatAreMissingOrNewAreShown) {
 
 TEST(ExitCodesTest, TheOperatorsGuideListsThoseOfShardbusctl) {
   std::ifstream stream(std::string(std::getenv("SHARDBUS_SOURCE_DIR")) +
-                       "/bin/docs/shardbusctl.md");
+                       "/lib/docs/observe/shardbusctl.md");
   const std::string guide{std::istreambuf_iterator<char>(stream), {}};
   for (const shardbusctl::ExitRow& row : shardbusctl::kExitTable)
     EXPECT_THAT(guide, HasSubstr("| " + std::to_string(static_cast<int>(row.code)) + " | " +

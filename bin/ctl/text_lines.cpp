@@ -1,4 +1,4 @@
-#include "ctl/keys/key_lines.hpp"
+#include "ctl/text_lines.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -11,19 +11,18 @@ namespace {
 using namespace std::string_view_literals;
 
 constexpr std::size_t kChunkBytes = std::size_t{64} << 10;  // a multiple of every code unit
-constexpr std::size_t kLineBytesMax = std::size_t{1} << 20;
 
 struct Encoding {
   std::size_t unit = 1;  // bytes per code unit
   bool big_endian = false;
 };
 
-Encoding detect_encoding(std::string_view start) {
+Encoding detect_encoding(std::string_view start, const LineFormat& format) {
   for (const auto& [magic, kind] : {std::pair{"\x1f\x8b"sv, "gzip"},
                                     {"PK\x03\x04"sv, "a zip archive or a spreadsheet"},
                                     {"\x28\xb5\x2f\xfd"sv, "zstd"}}) {
     if (!start.starts_with(magic)) continue;
-    throw KeyInputError(std::string("it is ") + kind + "; give plain text with one key per line");
+    throw TextInputError(std::string("it is ") + kind + "; give plain text with " + format.content);
   }
   if (start.starts_with("\xff\xfe\0\0"sv)) return {4, false};
   if (start.starts_with("\0\0\xfe\xff"sv)) return {4, true};
@@ -41,16 +40,19 @@ Encoding detect_encoding(std::string_view start) {
 
 class LineSplitter {
  public:
-  explicit LineSplitter(const std::function<void(std::string_view, std::uint64_t)>& take)
-      : take_(take) {}
+  LineSplitter(const LineFormat& format,
+               const std::function<void(std::string_view, std::uint64_t)>& take)
+      : format_(format), take_(take) {}
 
   void add(char byte) {
     const bool after_return = std::exchange(after_return_, byte == '\r');
     if (byte == '\n' && after_return) return;
     if (byte == '\n' || byte == '\r') return end_line();
-    if (byte == '\0') refuse("has a zero byte; give text with one key per line");
-    if (line_.size() == kLineBytesMax)
-      refuse("has more than 1 MiB; give one key per line, of at most 256 bytes");
+    if (byte == '\0') refuse(std::string("has a zero byte; give text with ") + format_.content);
+    if (line_.size() == format_.line_mib_max << 20U) {
+      refuse("has more than " + std::to_string(format_.line_mib_max) + " MiB; give " +
+             format_.instead_of_long_lines);
+    }
     line_ += byte;
   }
 
@@ -71,8 +73,8 @@ class LineSplitter {
  private:
   static constexpr const char* kBadUnits = "is not valid UTF-16 or UTF-32; save the file as UTF-8";
 
-  [[noreturn]] void refuse(const char* why) const {
-    throw KeyInputError("line " + std::to_string(number_) + " " + why);
+  [[noreturn]] void refuse(const std::string& why) const {
+    throw TextInputError("line " + std::to_string(number_) + " " + why);
   }
 
   void add_utf8(std::uint32_t code) {
@@ -90,6 +92,7 @@ class LineSplitter {
     line_.clear();
   }
 
+  LineFormat format_;
   const std::function<void(std::string_view, std::uint64_t)>& take_;
   std::string line_;
   std::uint64_t number_ = 1;
@@ -107,16 +110,17 @@ std::uint32_t code_unit(std::string_view bytes, bool big_endian) {
 
 }  // namespace
 
-void read_lines(std::FILE* file, const std::function<void(std::string_view, std::uint64_t)>& take) {
-  LineSplitter lines(take);
+void read_lines(std::FILE* file, const LineFormat& format,
+                const std::function<void(std::string_view, std::uint64_t)>& take) {
+  LineSplitter lines(format, take);
   std::string buffer(kChunkBytes, '\0');
   const auto read = [&] {
     const std::size_t size = std::fread(buffer.data(), 1, buffer.size(), file);
-    if (std::ferror(file) != 0) throw KeyInputError(std::strerror(errno));
+    if (std::ferror(file) != 0) throw TextInputError(std::strerror(errno));
     return std::string_view(buffer.data(), size);
   };
   std::string_view chunk = read();
-  const Encoding encoding = detect_encoding(chunk);
+  const Encoding encoding = detect_encoding(chunk, format);
   bool whole_units = true;
   for (; !chunk.empty(); chunk = read()) {
     whole_units = chunk.size() % encoding.unit == 0;
