@@ -1,6 +1,6 @@
 # Programs as a user would write them: public headers and the shared library.
 
-foreach(example IN ITEMS counter chat_room host shop bank)
+foreach(example IN ITEMS counter wallet chat_room host shop bank)
   add_executable(example_${example} ${example}/${example}.cpp)
   target_link_libraries(example_${example} PRIVATE shardbus::shardbus shardbus_flags)
   shardbus_compile_quickly(example_${example})

@@ -4,12 +4,12 @@
 //
 // Each run pays Ann 100 and sends Bob 30 of it: 20 at once, and 10 by a reminder. The next run
 // continues from the stored balances.
-#include <shardbus/shardbus.hpp>
+#include <shardbus/define.hpp>
 #include <thread>
 
 using namespace std::chrono_literals;
 using shardbus::Context;
-using shardbus::on;
+using shardbus::method;
 
 struct Deposit {
   std::uint32_t amount = 0;
@@ -33,6 +33,10 @@ struct Booked {
 };
 
 struct Account {
+  static constexpr auto kDefinition = shardbus::define(
+      "account", method<Deposit>("deposit"), method<Transfer>("transfer"),
+      method<Schedule>("schedule"), method<Balance, std::int64_t>("balance").read_only());
+
   using StoredEvent = Booked;
   void apply(const Booked& event) { state += event.change; }
 
@@ -43,7 +47,7 @@ struct Account {
     if (transfer.amount > state)
       return shardbus::Status(shardbus::Errc::invalid_argument, "the balance is too low");
     context.emit(Booked{-std::int64_t{transfer.amount}});
-    context.entity("account", transfer.to).tell("deposit", Deposit{transfer.amount}).check();
+    context.entity<Account>(transfer.to).tell(Deposit{transfer.amount}).check();
     return {};
   }
 
@@ -64,20 +68,17 @@ int main(int count, char** words) try {
   shardbus::NodeOptions options{.listen = "tcp://127.0.0.1:0"};
   options.store.url = words[1];
   auto node = shardbus::Node::start(options).value();
-  node.host<Account>("account", {.persistence = shardbus::Persistence::events},
-                     on<Deposit>("deposit"), on<Transfer>("transfer"), on<Schedule>("schedule"),
-                     on<Balance>("balance").read_only())
-      .check();
+  node.host<Account>().check();
   const auto balance = [&](const char* name) {
-    return node.entity("account", name).ask<std::int64_t>("balance").value();
+    return node.entity<Account>(name).ask(Balance{}).value();
   };
 
   const std::int64_t before = balance("bob");
-  const auto ann = node.entity("account", "ann");
+  const auto ann = node.entity<Account>("ann");
   // Once these return, the orders are carried out in this sequence, even after a crash.
-  ann.enqueue("deposit", Deposit{100}).value();
-  ann.enqueue("transfer", Transfer{"bob", 20}).value();
-  ann.enqueue("schedule", Schedule{{"bob", 10}, 100}).value();
+  ann.enqueue(Deposit{100}).value();
+  ann.enqueue(Transfer{"bob", 20}).value();
+  ann.enqueue(Schedule{{"bob", 10}, 100}).value();
   while (balance("bob") < before + 30) std::this_thread::sleep_for(10ms);
   std::cout << "ann " << balance("ann") << ", bob " << balance("bob") << '\n';
   node.leave(5s).check();

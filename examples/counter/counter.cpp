@@ -1,25 +1,28 @@
-#include <shardbus/shardbus.hpp>
+#include <shardbus/define.hpp>
+
+using shardbus::method;
 
 struct Add {
-  std::uint64_t amount;
+  std::uint64_t amount = 0;
   MSGPACK_DEFINE_MAP(amount);
 };
-struct Get {
-  MSGPACK_DEFINE_MAP();
-};
+struct Get {};
 
 struct Counter {
-  std::uint64_t total = 0;
-  void handle(const Add& m) { total += m.amount; }
-  std::uint64_t handle(const Get&) { return total; }  // the return value answers the ask
+  static constexpr auto kDefinition =
+      shardbus::define("counter", method<Add>("add"), method<Get, std::uint64_t>("get").read_only())
+          .in_memory();
+
+  std::uint64_t state = 0;
+  void handle(const Add& add) { state += add.amount; }
+  std::uint64_t handle(const Get&) const { return state; }  // the return value answers the ask
 };
 
 int main() {
   auto node =
       shardbus::Node::start({.cluster = "orders", .listen = "tcp://127.0.0.1:7400"}).value();
-  node.host<Counter>("counter", shardbus::on<Add>("add"), shardbus::on<Get>("get"));
-  auto cart = node.entity("counter", "cart-42");
-  cart.tell("add", Add{3});
-  auto total = cart.ask<std::uint64_t>("get", Get{}, std::chrono::seconds(5));
-  std::cout << total.value() << '\n';
+  node.host<Counter>().check();
+  auto cart = node.entity<Counter>("cart-42");
+  cart.tell(Add{3});
+  std::cout << cart.ask(Get{}).value() << '\n';
 }

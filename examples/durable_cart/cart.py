@@ -12,7 +12,7 @@ import shardbus
 WEEK = 7 * 24 * 3600
 
 
-@shardbus.host("cart", persistence="state", idle_timeout=300)
+@shardbus.define("cart")
 class Cart:
     state: dict[str, int]  # the amount of each item
 

@@ -12,36 +12,33 @@ import argparse
 import pathlib
 import signal
 import sys
+from dataclasses import dataclass
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings" / "python"))
 
 import shardbus  # noqa: E402  (from the source tree, so that nothing has to be installed)
 
 
-@shardbus.host("cart")
+@dataclass
+class CartState:
+    total: int = 0
+
+
+@shardbus.define("cart", persistence="none")
 class Cart:
     """Counts the articles of one cart; one object per cart."""
 
-    def __init__(self, context):
-        self.context = context
-        self.total = 0
+    state: CartState  # it goes with the cart when that moves to another node
 
-    def add(self, amount):
-        self.total += amount
-        return self.total
+    def add(self, amount: int) -> int:
+        self.state.total += amount
+        return self.state.total
 
-    def get(self):
-        return self.total
-
-    # Together these keep the cart when it moves to another node.
-    def save(self):
-        return self.total
-
-    def load(self, total):
-        self.total = total
+    def get(self) -> int:
+        return self.state.total
 
 
-@shardbus.host("cart", persistence="state")
+@shardbus.define("cart")
 class DurableCart(Cart):
     """The same cart, which also survives crashes. Its node needs a store."""
 

@@ -1,7 +1,7 @@
-// Electricity meters, and the sites that they stand in.
+// The code of electricity meters, and of the sites that they stand in.
 #pragma once
 
-#include <shardbus/shardbus.hpp>
+#include "api.hpp"
 
 namespace telemetry {
 
@@ -9,68 +9,76 @@ struct Limits {
   std::uint64_t step_wh = 100'000;  // the most that a meter can count between two readings
 };
 
-// A meter reports its counter, not the difference. So a repeated reading adds nothing.
-struct Reading {
-  std::string site;
-  std::uint64_t counter_wh = 0;
-  MSGPACK_DEFINE_MAP(site, counter_wh)
-};
-struct Consumed {
-  std::uint64_t wh = 0;
-  MSGPACK_DEFINE_MAP(wh)
-};
-struct Silence {};
-struct Get {};
-
 struct Twin {
   std::string site;
   std::uint64_t counter_wh = 0;
   bool online = false;
+#if TELEMETRY_RELEASE >= 2
+  std::uint32_t peak_volts = 0;
+  MSGPACK_DEFINE_MAP(site, counter_wh, online, peak_volts)
+#else
   MSGPACK_DEFINE_MAP(site, counter_wh, online)
+#endif
 };
 
 // What is known of one meter. Its state, its tell and its reminder are committed together.
-struct Device {
-  explicit Device(Limits given) : limits(given) {}
+struct DeviceEntity : Device {
+  explicit DeviceEntity(Limits given) : limits(given) {}
 
   void handle(const Reading& reading, shardbus::Context& context) {
     const std::uint64_t last = state.site.empty() ? reading.counter_wh : state.counter_wh;
     if (reading.counter_wh < last || reading.counter_wh - last > limits.step_wh)
       throw shardbus::Rejected("implausible", last);
     if (reading.counter_wh > last)
-      context.entity("site", reading.site).tell("add", Consumed{reading.counter_wh - last}).check();
-    state = {reading.site, reading.counter_wh, true};
+      context.entity<Site>(reading.site).tell(Consumed{reading.counter_wh - last}).check();
+    state.site = reading.site;
+    state.counter_wh = reading.counter_wh;
+    state.online = true;
+#if TELEMETRY_RELEASE >= 2
+    state.peak_volts = std::max(state.peak_volts, reading.volts.value_or(0));
+#endif
     context.set_reminder("silence", std::chrono::minutes(15), "silence", Silence{});
   }
-  void handle(const Silence& /*message*/) { state.online = false; }
-  [[nodiscard]] Twin view() const { return state; }
+  void handle(const Silence& /*message*/) {
+    state.online = false;
+  }
+#if TELEMETRY_RELEASE >= 2
+  [[nodiscard]] std::uint32_t handle(const PeakVolts& /*message*/) const {
+    return state.peak_volts;
+  }
+#endif
+  [[nodiscard]] Twin view() const {
+    return state;
+  }
 
   Limits limits;
   Twin state;
 };
 
-struct Site {
+struct SiteEntity : Site {
   using StoredEvent = Consumed;
   void apply(const Consumed& event) { state += event.wh; }
 
   static void handle(const Consumed& consumed, shardbus::Context& context) {
     context.emit(consumed);
   }
-  [[nodiscard]] std::uint64_t handle(const Get& /*message*/) const { return state; }
+  [[nodiscard]] std::uint64_t handle(const Total& /*message*/) const { return state; }
+
+#if TELEMETRY_RELEASE >= 3
+  void apply(const Credited& event) {
+    state -= std::min(state, event.wh);
+  }
+  static void handle(const Credited& credited, shardbus::Context& context) {
+    context.emit(credited);
+  }
+#endif
 
   std::uint64_t state = 0;
 };
 
-inline void host(shardbus::Node& node, Limits limits) {
-  using shardbus::on;
-  using shardbus::Persistence;
-  node.host<Device>("device",
-                    {.persistence = Persistence::state, .strict_state = true, .view = true},
-                    shardbus::construct_with(limits), on<Reading>("report"), on<Silence>("silence"))
-      .check();
-  node.host<Site>("site", {.persistence = Persistence::events}, on<Consumed>("add"),
-                  on<Get>("total").read_only())
-      .check();
+inline std::vector<shardbus::EntityType> types(Limits limits = {}) {
+  return {shardbus::defined_type<DeviceEntity>({.view = true}, shardbus::construct_with(limits)),
+          shardbus::defined_type<SiteEntity>()};
 }
 
 }  // namespace telemetry

@@ -38,16 +38,15 @@ awaitable<void> serve(tcp::socket socket, const shardbus::Node& node) {
     std::string command, id, answer = "usage: report DEVICE SITE WH | watch SITE\n";
     telemetry::Reading reading;
     if (words >> command >> id && command == "watch") {
-      auto totals = node.entity("site", id).watch<std::uint64_t>("total");
+      auto totals = node.entity<telemetry::Site>(id).watch(telemetry::Total{});
       // The watch is cancelled when the peer closes the connection, or sends anything.
       co_await (follow(socket, totals) || socket.async_wait(tcp::socket::wait_read, use_awaitable));
       co_return;
     }
     if (command == "report" && words >> reading.site >> std::ws && words.peek() != '-' &&
         words >> reading.counter_wh) {
-      const auto device = node.entity("device", id).with_retry();
-      answer =
-          line_of(co_await shardbus::async_ask<void>(device, "report", reading, use_awaitable));
+      const auto device = node.entity<telemetry::Device>(id).with_retry();
+      answer = line_of(co_await shardbus::async_ask(device, reading, use_awaitable));
     }
     co_await async_write(socket, asio::buffer(answer), use_awaitable);
   }
@@ -63,12 +62,16 @@ awaitable<void> accept_all(tcp::acceptor& acceptor, const shardbus::Node& node) 
 }  // namespace
 
 int main(int count, char** words) try {
-  if (count != 3) throw std::invalid_argument("usage: telemetry STORE PORT");
+  if (count == 2 && words[1] == std::string_view("describe")) {
+    std::cout << shardbus::describe_as_json(telemetry::types());
+    return 0;
+  }
+  if (count != 3) throw std::invalid_argument("usage: telemetry STORE PORT | telemetry describe");
   asio::io_context io;  // before the node, whose end completes the open calls
   shardbus::NodeOptions options{.listen = "tcp://127.0.0.1:0", .run_on_caller = false};
   options.store.url = words[1];
   auto node = shardbus::Node::start(options).value();
-  telemetry::host(node, {});
+  for (const shardbus::EntityType& type : telemetry::types()) node.host(type).check();
 
   tcp::acceptor acceptor(io, *tcp::resolver(io).resolve("127.0.0.1", words[2]).begin());
   co_spawn(io, accept_all(acceptor, node),

@@ -9,17 +9,16 @@ namespace telemetry {
 namespace {
 
 struct Telemetry : shardbus::ClusterFixture<testing::Test> {
-  Telemetry() { host(cluster.node(), {.step_wh = 100}); }
+  Telemetry() {
+    for (const shardbus::EntityType& type : types({.step_wh = 100})) cluster.host(type);
+  }
 
   shardbus::Errc report(const char* device, std::uint64_t counter_wh) {
-    return cluster.entity("device", device)
-        .ask<void>("report", Reading{"mill", counter_wh})
-        .error()
-        .code();
+    return cluster.entity<Device>(device).ask(Reading{"mill", counter_wh}).error().code();
   }
   std::uint64_t total() {
     cluster.settle();
-    return cluster.entity("site", "mill").ask<std::uint64_t>("total").value();
+    return cluster.entity<Site>("mill").ask(Total{}).value();
   }
 };
 
@@ -37,6 +36,13 @@ TEST_F(Telemetry, AnImplausibleReadingChangesNothing) {
   EXPECT_EQ(report("a", 601), shardbus::Errc::rejected);
   report("a", 510);
   EXPECT_EQ(total(), 10);
+}
+
+TEST_F(Telemetry, ADeployKeepsTheCounters) {
+  report("a", 500);
+  cluster.deploy(types({.step_wh = 200})).check();
+  EXPECT_EQ(report("a", 700), shardbus::Errc::ok);
+  EXPECT_EQ(total(), 200);
 }
 
 TEST_F(Telemetry, AQueryFindsTheSilentDevices) {

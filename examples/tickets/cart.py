@@ -1,5 +1,7 @@
 """A cart collects seats of one or more shows. It is used once, and its order gets the same id."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass, field
 from decimal import Decimal
 
@@ -15,8 +17,21 @@ class CartState:
     checked_out: bool = False
 
 
-@shardbus.host("cart", shards=32, persistence="state", idle_timeout=300, validate=True)
+@dataclass
+class Chosen:
+    show: str
+    line: Line
+
+
+@dataclass
+class CheckedOut:
+    pass
+
+
+@shardbus.define("cart", shards=32)
 class Cart:
+    """It has `apply`, so its events are stored: they show what the buyer tried."""
+
     state: CartState
 
     def __init__(self, ctx: shardbus.Context) -> None:
@@ -24,16 +39,28 @@ class Cart:
 
     async def choose(self, show: str, seats: list[str]) -> CartState:
         """Holds these seats in place of any that the cart had for the show."""
-        if self.state.checked_out:
-            raise Rejected("checked_out", f"cart {self.ctx.id} is closed; use a new cart")
+        self._check_open()
         if not seats:
             raise Rejected("no_seats", "choose at least one seat")
         seats = sorted(set(seats))
-        self.state.lines[show] = Line(seats, await self._hold(show, seats))
+        self.ctx.emit(Chosen(show, Line(seats, await self._hold(show, seats))))
         return self.state
 
     async def checkout(self, card: str) -> None:
         """Places the order. A second checkout does nothing."""
+        await self._place_order(card=card)
+
+    def apply(self, event: Chosen | CheckedOut) -> None:
+        if isinstance(event, Chosen):
+            self.state.lines[event.show] = event.line
+        else:
+            self.state.checked_out = True
+
+    def _check_open(self) -> None:
+        if self.state.checked_out:
+            raise Rejected("checked_out", f"cart {self.ctx.id} is closed; use a new cart")
+
+    async def _place_order(self, **details: str) -> None:
         if self.state.checked_out:
             return
         if not self.state.lines:
@@ -41,10 +68,10 @@ class Cart:
         # Renewing the holds gives the payment time, and charges nobody for seats that are gone.
         for show, line in self.state.lines.items():
             await self._hold(show, line.seats)
-        self.state.checked_out = True
-        # The tell is committed together with the flag, so the order is placed exactly once.
+        self.ctx.emit(CheckedOut())
+        # The tell is committed together with the event, so the order is placed exactly once.
         order = self.ctx.entity("order", self.ctx.id)
-        order.tell("place", {"lines": self.state.lines, "card": card})
+        order.tell("place", {"lines": self.state.lines, **details})
 
     async def _hold(self, show: str, seats: list[str]) -> Decimal:
         # An ask is not part of the cart's commit. A hold that a crash leaves behind just expires.

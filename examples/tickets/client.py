@@ -10,8 +10,8 @@ from typing import TypeVar, cast
 import shardbus
 
 from .cart import Cart, CartState
+from .next_release import OrderV2
 from .order import Order, OrderState, Status
-from .order_v2 import OrderV2
 from .show import Sales, Seat, Show, ShowState
 
 Hosted = TypeVar("Hosted")
@@ -32,6 +32,12 @@ class BoxOffice:
 
     def orders(self, status: Status) -> Iterator[shardbus.Row]:
         return self._bus.query(Order, where={"status": status}, timeout=self._timeout)
+
+    def buyers(self, show: str) -> Iterator[shardbus.Row]:
+        """Yields the orders of a show that are paid or being paid, the largest first."""
+        paying = [Status.CHARGING, Status.AWAITING_TRANSFER, Status.BUYING, Status.CONFIRMED]
+        return self._bus.query(Order, [("shows", "contains", show), ("status", "in", paying)],
+                               order_by="total", descending=True, timeout=self._timeout)
 
     def seats(self, show: str) -> list[Seat]:
         return self._entity(Show, show).call.map()

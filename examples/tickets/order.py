@@ -6,11 +6,9 @@ the same idempotency key.
 """
 
 import logging
-from collections.abc import Callable
 from dataclasses import dataclass, field
 from decimal import Decimal
 from enum import Enum
-from typing import TypeVar
 from urllib.parse import quote
 
 import shardbus
@@ -22,7 +20,6 @@ from .values import cents
 UNTIL_ANSWERED = shardbus.Redelivery(max_attempts=2000, backoff=0.2, max_backoff=10)
 
 log = logging.getLogger(__name__)
-Hosted = TypeVar("Hosted", bound=type)
 
 
 class Status(Enum):
@@ -44,6 +41,13 @@ class Line:
 
 
 @dataclass
+class Summary:
+    status: Status
+    total: Decimal
+    shows: list[str]
+
+
+@dataclass
 class OrderState:
     status: Status = Status.NOT_PLACED
     lines: dict[str, Line] = field(default_factory=dict)  # by show
@@ -61,13 +65,8 @@ class OrderState:
                                Status.NEEDS_REVIEW)
 
 
-def host_orders(version: int) -> Callable[[Hosted], Hosted]:
-    return shardbus.host("order", shards=32, persistence="state", version=version,
-                         idle_timeout=300, slow_handler=None, view=True, validate=True,
-                         max_concurrency=64)  # on each broker, to protect the payment service
-
-
-@host_orders(version=1)
+# `max_concurrency` holds on each broker, and protects the payment service.
+@shardbus.define("order", shards=32, view=True, slow_handler=None, max_concurrency=64)
 class Order:
     state: OrderState
 
@@ -136,8 +135,8 @@ class Order:
     def get(self) -> OrderState:
         return self.state
 
-    def view(self) -> dict[str, object]:
-        return {"status": self.state.status, "total": self.state.total}
+    def view(self) -> Summary:
+        return Summary(self.state.status, self.state.total, sorted(self.state.lines))
 
     def _buy_seats(self, charge: int) -> None:
         self.state.status, self.state.charge = Status.BUYING, charge

@@ -9,11 +9,12 @@ from decimal import Decimal
 from unittest.mock import Mock, patch
 
 import pytest
-from shardbus import Rejected, host
+from shardbus import Rejected, define
 from shardbus.testing import Cluster
 
 from . import payments
 from .cart import Cart
+from .next_release import OrderV2
 from .order import Line, Order, Status
 from .show import Show
 
@@ -87,10 +88,21 @@ def test_a_crash_in_mid_checkout_charges_once() -> None:
         assert cluster.dead_letters() == []
 
 
+def test_tickets_outlast_a_rollback() -> None:
+    with shop(Mock(return_value=7)) as cluster:
+        cluster.deploy([OrderV2])
+        cluster.entity(Cart, "ann").ask("checkout", "card")
+        cluster.settle()
+        cluster.deploy([Order])
+        assert order(cluster) == Status.CONFIRMED
+        cluster.deploy([OrderV2])
+        assert cluster.entity(OrderV2, "ann").call.get().tickets == ["carmen/A1/ann"]
+
+
 def test_a_rejected_order_of_several_lines_leaves_nothing_behind() -> None:
     rejected, finished = threading.Event(), threading.Event()
 
-    @host("cart", persistence="state")
+    @define("cart", persistence="state")
     class GroupCart(Cart):
         async def choose_all(self, shows: list[str]) -> None:
             await asyncio.gather(*map(self._add_line, shows))

@@ -53,7 +53,7 @@ class ShowState:
         return sum((self.prices[seat] for seat in seats), Decimal(0))
 
 
-@shardbus.host("show", shards=32, persistence="state", idle_timeout=300, view=True, validate=True)
+@shardbus.define("show", shards=32, view=True)
 class Show:
     state: ShowState
 

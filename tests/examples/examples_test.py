@@ -8,9 +8,15 @@ import pytest
 from daemons import BIN, SOURCE, environment
 
 
-def run(name, *arguments):
+def run(name, *arguments, cwd=None):
     return subprocess.run([BIN / f"example_{name}", *arguments], capture_output=True, text=True,
-                          timeout=60, check=False, env=environment())
+                          timeout=60, check=False, env=environment(), cwd=cwd)
+
+
+def test_wallet(tmp_path):
+    for total in ("5\n", "10\n"):
+        done = run("wallet", cwd=tmp_path)
+        assert (done.returncode, done.stdout) == (0, total), done.stderr
 
 
 def test_counter():

@@ -35,6 +35,10 @@ def check_views(office, shows, orders):
         sold = office.show(show).sold
         assert (sales.sold, sales.sold_out) == (len(sold), len(sold) == len(PRICES)), show
         assert sales.revenue == sum(PRICES[seat] for seat in sold), show
+        assert [row.id for row in office.buyers(show)] == sorted(
+            (cart for cart, order in orders.items()
+             if show in order.lines and order.status is Status.CONFIRMED),
+            key=lambda cart: (orders[cart].total, cart), reverse=True)
     for status in set(Status) - {Status.NOT_PLACED}:
         assert {cart: view["total"] for cart, view in office.orders(status)} == {
             cart: str(order.total) for cart, order in orders.items() if order.status is status}

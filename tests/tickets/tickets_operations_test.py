@@ -1,13 +1,11 @@
-"""The ticket shop through the deployments of its README, and an outage of the payment service."""
+"""The ticket shop through an outage of the payment service."""
 
 import collections
 import contextlib
 import itertools
 import time
 
-import msgpack
 import pytest
-from fleet import stop
 from postgres import Postgres
 from provider import Provider
 from shop import Shop
@@ -47,55 +45,6 @@ def fixture_shop(request, tmp_path):
         shop = stack.enter_context(Shop(store, stack.enter_context(FailingProvider()), tmp_path))
         shop.start(*request.param)
         yield shop
-
-
-def start_canary(shop):
-    canary = shop.join("2")
-    wait_until(lambda: shop.stored_state("order", shop.visits[-1].cart)["state_version"] == 2,
-               "the canary has stored an order")
-    return canary
-
-
-def check_tickets(shop, visits):
-    for visit in visits:
-        ((show, (seat,)),) = visit.seats.items()
-        assert shop.office.tickets(visit.cart) == [f"{show}/{seat}/{visit.cart}"]
-
-
-def test_a_canary_its_restart_and_the_rollout(shop):
-    old = [shop.join() for _ in range(3)]
-    with shop.under_load() as progress:
-        canary = start_canary(shop)
-        check_tickets(shop, shop.visits[:10])  # orders of release 1
-        progress()
-        stop(canary)
-        waiting = shop.client.entity("order", shop.visits[0].cart).ask_future("get", timeout=120)
-        wait_until(shop.waiting, "an order waits for the canary")
-        new = [start_canary(shop)]
-        assert waiting.result()["status"] == "confirmed"
-        for worker in old:
-            progress()
-            new.append(shop.join("2"))
-            stop(worker)
-        shop.wait_even("order", new, 32)
-    check_tickets(shop, shop.visits)
-    shop.audit()
-
-
-def test_a_rollback(shop):
-    shop.join()
-    with shop.under_load() as progress:
-        canary = start_canary(shop)
-        progress()
-        shop.join("rollback")
-        stop(canary)
-    later = list(itertools.islice(shop.checkouts(), 20))
-    for buyer in later:
-        shop.finish(buyer)
-    shop.audit()
-    issued = {visit.cart for visit in shop.visits
-              if msgpack.unpackb(shop.stored_state("order", visit.cart)["state"]).get("tickets")}
-    assert issued and issued.isdisjoint(buyer.visit.cart for buyer in later)
 
 
 def test_each_order_is_charged_once_through_an_outage_and_kills(shop):
