@@ -35,7 +35,7 @@ def test_every_library_has_its_licence_and_the_glibc_is_stated(moved):
     assert all((moved / "licenses" / name).read_bytes() for name in licences.values())
     stated = re.search(r"glibc 2\.\d+ or later", (moved / "README.md").read_text())[0]
     if "bookworm" in index:
-        assert stated in (SOURCE / "bin/docs/installing.md").read_text()
+        assert stated in (SOURCE / "lib/docs/start/installing.md").read_text()
 
 
 def ask_with_curve_and_http(moved, store, keys):

@@ -81,9 +81,9 @@ def test_a_session_runs_as_an_ordinary_user(machine, root, session):
 
 def test_the_readme_program_builds_against_the_development_package(machine, root):
     machine.run(f"cd /srv/first && {INSTALL} ./{debs.DEVELOPMENT}_*.deb {TOOLS}")
-    (root / "srv/main.cpp").write_text(blocks("README.md", "cpp")[0])
+    (root / "srv/main.cpp").write_text("\n".join(blocks("README.md", "cpp")))
     assert machine.run("cd /srv && g++ -std=c++20 main.cpp $(pkg-config --cflags --libs shardbus)\n"
-                       "./a.out 2>/dev/null") == "3\n"
+                       "./a.out 2>/dev/null") == "5\n"
 
 
 def test_cmake_finds_all_three_libraries(machine):
@@ -105,7 +105,7 @@ def test_a_start_without_keys_fails_once_and_says_what_to_run(machine):
 
 
 def test_the_documented_commands_start_a_node_that_needs_a_key(machine):
-    (commands,) = (block for block in blocks("bin/docs/deployment.md", "sh")
+    (commands,) = (block for block in blocks("lib/docs/deploy/deployment.md", "sh")
                    if "systemctl enable" in block)
     assert machine.run(commands).endswith("\n3\n")
     assert "authentication failed" in machine.run("shardbusctl members", status=1)

@@ -1,4 +1,4 @@
-"""A user's CMake project embeds shardbus with the snippets of lib/docs/building.md."""
+"""A user's CMake project embeds shardbus with the snippets of lib/docs/cpp/building.md."""
 
 import os
 import re
@@ -16,7 +16,8 @@ def run(*command, **options):
 
 def project(folder, method, url):
     """Writes the project and returns the command that configures it."""
-    blocks = re.findall(r"```cmake\n(.*?)```", (SOURCE / "lib/docs/building.md").read_text(), re.S)
+    page = (SOURCE / "lib/docs/cpp/building.md").read_text()
+    blocks = re.findall(r"```cmake\n(.*?)```", page, re.S)
     (snippet,) = (block for block in blocks if method in block)
     (folder / "CMakeLists.txt").write_text(
         f"cmake_minimum_required(VERSION 3.25)\nproject(app CXX)\n{snippet}")

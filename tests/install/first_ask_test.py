@@ -18,7 +18,7 @@ from ports import free_address
 from pypi import CACHE
 from shardbus.broker import Broker
 
-MANUAL = "bin/docs/installing.md"
+MANUAL = "lib/docs/start/installing.md"
 MAVEN_OPTS = f"{os.environ.get('MAVEN_OPTS', '')} -Dmaven.repo.local={CACHE}/maven-from-git"
 # The shell's child must be the broker itself, and its exit codes must arrive.
 LAUNCHER_CHECK = """

@@ -49,7 +49,7 @@ def test_status_of_the_node_contacted_and_of_another(node):
 
 
 def test_the_operators_guide_explains_every_counter_of_status(node):
-    guide = (SOURCE / "bin/docs/monitoring.md").read_text()
+    guide = (SOURCE / "lib/docs/observe/monitoring.md").read_text()
     for name in ctl_json("status", node=node)["counters"]:
         assert f"`{name.removesuffix('_limit')}`" in guide, name
 

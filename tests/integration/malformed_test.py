@@ -283,8 +283,9 @@ def test_a_frame_of_the_limit_is_served_and_one_byte_more_cuts_its_sender(broker
 
 def test_endless_frames_cost_what_was_sent_until_the_connection_ends(broker, bystander):
     # libzmq gathers a message of many frames before it shows it to anybody, so only the operating
-    # system can bound it (bin/docs/running.md). It is free again with the connection; that the
-    # allocator may keep what one needed is why each sends less than GROWTH, and all of them more.
+    # system can bound it (lib/docs/deploy/running.md). It is free again with the connection; that
+    # the allocator may keep what one needed is why each sends less than GROWTH, and all of them
+    # more.
     frames, pid = 200, broker.process.pid
     frame = b"\x03" + struct.pack(">Q", 60_000) + bytes(60_000)
     before, connections = resident(pid), descriptors(pid)

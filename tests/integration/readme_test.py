@@ -27,6 +27,10 @@ NON_RECURSIVE = {
 SESSION_PROGRAMS = {"export", "shardbusd", "shardbusctl", "kill"}
 
 
+def blocks(language):
+    return [text for one, text in BLOCK.findall(README) if one == language]
+
+
 def run(command, folder):
     """Returns the output of a command that must succeed; leaves none of its processes behind."""
     with subprocess.Popen(command, cwd=folder, env=environment(), stdin=subprocess.DEVNULL,
@@ -44,7 +48,7 @@ def run(command, folder):
 def check_first_application(text, folder):
     """Packages this build instead of compiling another."""
     package, install, dev, call = (line.partition("#")[0] for line in text.splitlines())
-    (folder / "wallet.py").write_text(BLOCK.search(README)[2])
+    (folder / "wallet.py").write_text(blocks("python")[0])
     with Reader(folder, environment()) as reader:
         reader.type(f"'{SOURCE}'/{package} --build '{BIN.parent}' --out build/packages")
         reader.type(install)
@@ -79,8 +83,9 @@ def check_session(text, folder):
 
 
 def check_embedding(text, _folder):
-    """tests/examples runs this program, under the lock for its fixed port."""
-    assert text == (SOURCE / "examples/counter/counter.cpp").read_text(), "unknown C++ program"
+    """The C++ blocks together are a program that tests/examples runs."""
+    assert text in blocks("cpp"), "unknown C++ program"
+    assert "\n".join(blocks("cpp")) == (SOURCE / "examples/wallet/wallet.cpp").read_text()
 
 
 def check_raw_client(text, folder):
@@ -97,7 +102,9 @@ def check_durable_entity(text, folder):
     (folder / "wallet.py").write_text(text)
     variables = {**environment(), "PYTHONPATH": str(SOURCE / "bindings/python")}
     for total in ("5\n", "10\n"):
-        with Daemon("--store", f"sqlite:{folder}/wallets.db") as broker:
+        gateway = f"127.0.0.1:{free_port()}"
+        with Daemon("--store", f"sqlite:{folder}/wallets.db",
+                    "--gateway-listen", gateway) as broker:
             address = broker.ready().address
             code = f"import shardbus, wallet; shardbus.Worker({address!r}, [wallet.Wallet]).run()"
             with subprocess.Popen([sys.executable, "-B", "-c", code], cwd=folder,
@@ -106,6 +113,9 @@ def check_durable_entity(text, folder):
                     control = [BIN / "shardbusctl", "--node", address]
                     run([*control, "wait", "--type", "wallet"], folder)
                     assert run([*control, "ask", "wallet", "ann", "add", "5"], folder) == total
+                    refusal = run(["curl", "-si", f"http://{gateway}/v1/wallet/ann/add",
+                                   "-d", '"five"'], folder)
+                    assert refusal.startswith("HTTP/1.1 400") and "amount" in refusal
                 finally:
                     broker.process.kill()
                     worker.kill()

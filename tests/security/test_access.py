@@ -354,7 +354,8 @@ def test_a_forwarded_reply_port_still_works(keys):
 
 
 def test_the_access_file_of_the_manual_is_valid(keys):
-    text = (SOURCE / "bin/docs/security.md").read_text().partition("```toml\n")[2].split("```")[0]
+    page = (SOURCE / "lib/docs/deploy/security.md").read_text()
+    text = page.partition("```toml\n")[2].split("```")[0]
     numbers = itertools.count()
     keys.access_file.write_text(
         re.sub("PUBLIC KEY", lambda _: keys.make(f"key{next(numbers)}").public, text))

@@ -380,7 +380,7 @@ def test_h123_a_bad_certificate_is_refused_before_connecting(keys, damage):
 
 @pytest.mark.full
 def test_the_commands_of_the_manual_secure_three_nodes(tmp_path):
-    page = (SOURCE / "bin/docs/security.md").read_text()
+    page = (SOURCE / "lib/docs/deploy/security.md").read_text()
     setup, use = re.findall(r"```console\n(.*?)```", page, re.S)[:2]
     assert setup.count("$ ") <= 3
     lines = (setup + use).splitlines()

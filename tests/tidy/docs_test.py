@@ -74,7 +74,7 @@ def test_the_index_of_examples_lists_each():
 
 
 def test_the_header_guide_names_headers_that_exist():
-    named = set(re.findall(r"\w+\.hpp", (ROOT / "lib/docs/cpp-reference.md").read_text()))
+    named = set(re.findall(r"\w+\.hpp", (ROOT / "lib/docs/cpp/cpp-reference.md").read_text()))
     assert named and named <= {path.name for path in (ROOT / "include/shardbus").iterdir()}
 
 
