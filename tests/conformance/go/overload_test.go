@@ -93,7 +93,7 @@ func TestOverloadDelaysRetriesAndWatches(t *testing.T) {
 	same(t, <-found, true)
 }
 
-func TestARetryThatExpiresDoesNotHideTheOverload(t *testing.T) {
+func TestOverloadIsNotHiddenByARetryThatExpires(t *testing.T) {
 	n, ref := scriptedClient(t)
 	for _, first := range []shardbus.Code{shardbus.ErrOverloaded, shardbus.ErrExpired} {
 		result := askLater(t, ref.WithRetry(shardbus.RetryPolicy{MaxAttempts: 2}))
