@@ -71,6 +71,9 @@ func (k *kind) descriptionBy(all *outlines) map[string]any {
 		"state":       all.of(k.stateType, usage{role: asState, initialised: k.hasNew}),
 		"events":      all.of(events, usage{role: asEvent}),
 		"view":        all.of(k.viewType, usage{role: asResult, portable: true})}
+	if len(k.indexes) > 0 {
+		whole["indexes"] = k.indexes
+	}
 	upgrade := k.upgradeState
 	if k.persistence == PersistEvents {
 		upgrade = k.upgradeEvent

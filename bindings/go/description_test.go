@@ -179,3 +179,24 @@ func TestDescriptionsNeverOverfillTheHandshakeOfAnOldProgram(t *testing.T) {
 		t.Errorf("defined types must not lose their descriptions: %v", err)
 	}
 }
+
+func TestIndexesAreDescribedInTheirOrder(t *testing.T) {
+	for _, hosted := range []*Type[int]{Define[int]("t"), {Name: "t"}} {
+		handles[int](hosted, "put")
+		hosted.Indexes = [][]string{}
+		if text, err := Describe(hosted); err != nil || bytes.Contains(text, []byte("indexes")) {
+			t.Errorf("without indexes, the description is %s: %v", text, err)
+		}
+		hosted.Indexes = [][]string{{"owner", "created"}, {"address.city"}, nil}
+		const want = `"indexes":[["owner","created"],["address.city"],[]]`
+		if text, err := Describe(hosted); err != nil || !bytes.Contains(text, []byte(want)) {
+			t.Fatalf("the description is %s: %v", text, err)
+		}
+		k, _ := hosted.compile(Config{})
+		var sent map[string]any
+		err := decode(k.behaviour["description"].([]byte), &sent)
+		if text, _ := json.Marshal(sent); err != nil || !bytes.Contains(text, []byte(want)) {
+			t.Errorf("the worker sends %s: %v", text, err)
+		}
+	}
+}

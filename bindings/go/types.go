@@ -96,6 +96,8 @@ type Type[S any] struct {
 	// View returns the small struct or map that Query finds for a durable entity, or nil for none.
 	// It replaces one from the function View, whose type the node also learns.
 	View func(state *S) any
+	// Indexes has the fields of each index on the view, named as in a query: "a.b" is nested.
+	Indexes [][]string
 
 	handlers       map[string]handler
 	events         *eventCodec
@@ -230,6 +232,7 @@ type kind struct {
 
 	stateType      reflect.Type
 	viewType       reflect.Type // nil if it is not declared
+	indexes        [][]string
 	traits         traits
 	hasNew         bool
 	otherPace      pace        // of hooks, and of methods that Handle has not added
@@ -292,6 +295,9 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 	if view := t.viewer(); view.of != nil {
 		k.view = func(state any) any { return view.of(state.(*S)) }
 		k.behaviour["view"], k.viewType = true, view.declared
+	}
+	for _, fields := range t.Indexes {
+		k.indexes = append(k.indexes, append([]string{}, fields...)) // an array even if it is nil
 	}
 	if own.OnActivate != nil {
 		k.onActivate = func(ctx context.Context, turn *turn) error {

@@ -24,6 +24,7 @@ shardbus_python_test(conformance values SCRIPT values_test.py NEEDS conformance_
 shardbus_python_test(conformance calls SCRIPT calls_test.py controls_test.py keep_test.py COST 60)
 shardbus_python_test(conformance workers SCRIPT reads_test.py redelivered_test.py workers_test.py
                      COST 60)
+shardbus_python_test(conformance queries SCRIPT queries_test.py COST 20)
 shardbus_python_test(conformance drop SCRIPT drop_test.py COST 20)
 shardbus_python_test(conformance delivery SCRIPT close_test.py enqueue_test.py moving_test.py
                      NEEDS conformance_runner COST 30)

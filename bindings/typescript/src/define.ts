@@ -22,7 +22,7 @@ const OPTIONS: Record<keyof Declaration, 0> = {
   upgradeEvent: 0, onActivate: 0, onDeactivate: 0, onDeadLetter: 0, shards: 0, persistence: 0,
   snapshotEvery: 0, keepEvents: 0, reads: 0, remember: 0, idleTimeoutMs: 0, maxActive: 0,
   onFailure: 0, mailboxMessages: 0, maxConcurrency: 0, cancellable: 0, coalesce: 0, singletons: 0,
-  redelivery: 0, methodRedelivery: 0, roles: 0, spreadZones: 0,
+  redelivery: 0, methodRedelivery: 0, roles: 0, spreadZones: 0, indexes: 0,
 };
 
 function checkOptions(name: string, declaration: Declaration): void {

@@ -43,6 +43,7 @@ function descriptionOf(type: EntityType): Description {
     ...type.defined && type.version > 1 && upgrade === undefined ? { upgrades: false } : {},
     state: stateOf(type), events: eventsOf(type),
     view: storedView ? describedShape(type.viewRules) : "any",
+    ...type.indexes.length ? { indexes: structuredClone(type.indexes) } : {},
     methods: Object.fromEntries(methods),
   };
 }

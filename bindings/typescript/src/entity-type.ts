@@ -54,6 +54,8 @@ export interface Definition<State, Event, Writes, Reads, View = unknown, StateSh
   replyShapes?: Replies & Record<string, unknown>;
   /** Declares the stored view. Without it, a query gives plain data, with dates as text. */
   viewShape?: ViewShape;
+  /** Each index on the stored view is a field or an array of fields. The field `a.b` is nested. */
+  indexes?: readonly (string | readonly string[])[];
   /**
    * Treats the initial state as a shape: an added field gets its default, and a removed or retyped
    * one is refused. Also checks at each write that `load` restores the state. Default: false.
@@ -123,6 +125,7 @@ export class EntityType<Methods = unknown, View = unknown> {
   readonly payloads: ReadonlyMap<string, Rules>;
   readonly replies: ReadonlyMap<string, Rules>;
   readonly viewRules: Rules;
+  readonly indexes: string[][];
   /** The type's entry under `behaviours` in HELLO. */
   readonly behaviour: { deactivation_hook?: boolean; [key: string]: unknown };
   /** Its entry under `types`. */
@@ -163,6 +166,7 @@ export class EntityType<Methods = unknown, View = unknown> {
     this.payloads = this.#rulesByMethod("payload", { ...definition.payloadShapes, ...hookShape });
     this.replies = this.#rulesByMethod("reply", definition.replyShapes);
     this.viewRules = rulesFor("view", "sent", definition.viewShape);
+    this.indexes = indexesOf(name, definition, defined);
     if (definition.storedView) this.needs.push("views");
     if (this.durable || definition.remember) this.needs.push("durable");
     if (definition.maxConcurrency) this.needs.push("calls");
@@ -240,6 +244,18 @@ export function byName(types: readonly EntityType[]): Map<string, EntityType> {
   }
   if (found.size && found.size === new Set(types).size) return found;
   throw check.invalid("types", types, "list results of define, with distinct names");
+}
+
+/** Returns the fields of each index. The node checks them against the view. */
+function indexesOf(name: string, { indexes = [] }: AnyDefinition, defined: boolean): string[][] {
+  const isIndex = (index: unknown) => [index].flat().every((field) => typeof field === "string");
+  const given: unknown = indexes;
+  if (Array.isArray(given) && Array.from(given).every(isIndex)) {
+    return indexes.map((index) => [index].flat());
+  }
+  if (!defined) return []; // an older program may keep its own data under this key
+  throw check.invalid(`indexes of ${name}`, indexes,
+    'use an array such as ["total", ["owner", "created"]]');
 }
 
 function placementOf({ roles = [], spreadZones = false }: AnyDefinition): unknown[] {

@@ -3,13 +3,15 @@
 import dataclasses
 import enum
 import functools
+import json
+import pathlib
 import subprocess
 import sys
 import time
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from decimal import Decimal
-from typing import Literal, NamedTuple, Optional, TypedDict, Union
+from typing import Any, Literal, NamedTuple, Optional, TypedDict, Union
 
 import pytest
 import shardbus
@@ -260,3 +262,43 @@ print(declaration.description_of(kind))
         env=environment(PYTHONPATH=str(SOURCE / "bindings/python"), PYTHONHASHSEED=seed))
         for seed in "12")
     assert first == second and b"tags" in first
+
+
+@pytest.mark.parametrize("declare", [shardbus.define, shardbus.host])
+@pytest.mark.parametrize(("indexes", "expected"), [
+    ([("owner", "created"), "address.city"], [["owner", "created"], ["address.city"]]),
+    (["owner", "created"], [["owner"], ["created"]]),
+    ((["owner", "created"], "total"), [["owner", "created"], ["total"]]),
+    (("owner",), [["owner"]]), ([], "absent")])
+def test_indexes_are_described_in_their_order(declare: Any, indexes: Any, expected: Any) -> None:
+    @declare("indexed", persistence="state", view=True, indexes=indexes)
+    class Indexed:
+        state: WalletState
+
+        def view(self) -> Any: ...
+
+    assert described(Indexed).get("indexes", "absent") == expected
+
+
+@pytest.mark.parametrize(("indexes", "advice"), [
+    ("owner", "use a list"), ({"owner", "created"}, "use a list"),
+    (("owner", "created"), "write [('owner', 'created')] for one index"),
+    ([{"owner", "created"}], "a tuple of them"), ([("owner", 1)], "a tuple of them")])
+def test_indexes_in_another_form_are_refused(indexes: Any, advice: str) -> None:
+    with pytest.raises(TypeError) as refusal:
+        shardbus.define("indexed", indexes=indexes)(declaring(WalletState))
+    assert advice in str(refusal.value)
+
+
+def test_the_description_in_json_has_the_indexes(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "app.py").write_text('''
+import shardbus
+@shardbus.define("order", view=True, indexes=[("owner", "created")])
+class Order:
+    state: int = 0
+    def view(self): ...
+''')
+    text = subprocess.check_output(
+        [sys.executable, "-m", "shardbus", "describe", "app.py"], cwd=tmp_path, timeout=60,
+        env=environment(PYTHONPATH=str(SOURCE / "bindings/python")))
+    assert json.loads(text)["order"]["indexes"] == [["owner", "created"]]

@@ -13,6 +13,7 @@ import (
 
 type reading struct {
 	Action, Tallies   string
+	Orders            string
 	Views, Descending bool
 	Where             [][3]any
 	OrderBy           string `json:"order_by"`
@@ -68,6 +69,31 @@ func tallyType(name string, persistence shardbus.Persistence, views bool) shardb
 func tallyTypes(prefix string, views bool) []shardbus.Hosted {
 	return []shardbus.Hosted{tallyType(prefix+"_state", shardbus.PersistState, views),
 		tallyType(prefix+"_events", shardbus.PersistEvents, views)}
+}
+
+func orderType(name string) shardbus.Hosted {
+	type details struct {
+		Owner string   `msgpack:"owner"`
+		Total int64    `msgpack:"total"`
+		Tags  []string `msgpack:"tags"`
+	}
+	type listing struct {
+		Owner string    `msgpack:"owner"`
+		Total int64     `msgpack:"total"`
+		Tags  []string  `msgpack:"tags"`
+		At    time.Time `msgpack:"at"`
+	}
+	type self = *shardbus.Entity[details]
+	t := shardbus.Define[details](name)
+	t.Shards, t.Indexes = 4, [][]string{{"owner", "at"}}
+	shardbus.View(t, func(state *details) listing {
+		return listing{state.Owner, state.Total, state.Tags, time.Unix(state.Total, 0)}
+	})
+	shardbus.Handle(t, "put", func(_ context.Context, e self, given details) (any, error) {
+		*e.State() = given
+		return nil, nil
+	})
+	return t
 }
 
 type watchGroup struct {

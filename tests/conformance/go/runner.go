@@ -168,6 +168,8 @@ func (c *command) run(result object) error {
 			types = valueTypes()
 		} else if c.Model != nil {
 			types = modelTypes(c.Model)
+		} else if c.Orders != "" {
+			types = []shardbus.Hosted{orderType(c.Orders)}
 		} else if c.Tallies != "" {
 			types = tallyTypes(c.Tallies, c.Views)
 		} else if c.Scripted != "" {

@@ -68,15 +68,23 @@ final class Reads {
     waiting.forEach(value -> value.cancel(false));
   }
 
+  private static Object operand(String field, JsonNode value) {
+    if (value.isArray()) {
+      List<Object> choices = new ArrayList<>();
+      value.forEach(one -> choices.add(operand(field, one)));
+      return choices;
+    }
+    if (value.isTextual()) {
+      return value.asText();
+    }
+    return field.equals("at") ? Instant.ofEpochSecond(value.asLong()) : value.asLong();
+  }
+
   private static List<?> query(JsonNode command, Client client) {
     ViewQuery query = ViewQuery.of(command.get("type").asText());
     for (JsonNode each : command.path("where")) {
       String field = each.get(0).asText();
-      long value = each.get(2).asLong();
-      Object operand = field.equals("at") ? Instant.ofEpochSecond(value) : value;
-      List<Long> choices = new ArrayList<>();
-      each.get(2).forEach(one -> choices.add(one.asLong()));
-      query = query.where(field, each.get(1).asText(), choices.isEmpty() ? operand : choices);
+      query = query.where(field, each.get(1).asText(), operand(field, each.get(2)));
     }
     query = command.has("order_by") ? query.orderBy(command.get("order_by").asText()) : query;
     query = command.path("descending").asBoolean() ? query.descending() : query;

@@ -212,6 +212,9 @@ final class Runner {
     if (command.has("model")) {
       return Model.types(command.get("model"));
     }
+    if (command.has("orders")) {
+      return new EntityType<?>[] {Order.type(command.get("orders").asText())};
+    }
     if (command.has("tallies")) {
       return Tally.types(command.get("tallies").asText(), command.path("views").asBoolean());
     }

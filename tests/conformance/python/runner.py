@@ -12,6 +12,7 @@ import shardbus
 import zmq
 from entities import Journal, Ledger, Probe, write
 from model_entity import model_type
+from orders import Listing, order_type
 from scripted import gate, scripted_types
 from value_entities import Account, Showcase
 
@@ -102,6 +103,12 @@ async def flush(command, timeout):
 
 
 async def read(command, _):
+    if command["action"] == "query":
+        rows = CLIENTS[command["client"]].query(
+            command["type"], view_type=Listing, timeout=60,
+            **picked(command, "where", "order_by", "descending", "limit"))
+        return {"items": [[row.id, [row.view.total, row.view.at.timestamp()]]
+                          async for row in rows][:command["count"]]}
     name, action = command["name"], command["action"]
     if action == "next":
         record = await WATCHES[name].next_async()
@@ -148,6 +155,8 @@ async def host(command, timeout):
     classes = [Showcase, Account] if command.get("values") else [Probe, Ledger, Journal]
     if "scripted" in command:
         classes = scripted_types(command["scripted"], **picked(command, "max_concurrency"))
+    if "orders" in command:
+        classes = [order_type(command["orders"])]
     if "model" in command:
         classes = [model_type(spec) for spec in command["model"]]
     worker = shardbus.Worker(command["addresses"], classes,

@@ -123,3 +123,20 @@ await test("describing does not disturb an older program", async (t) => {
   assert.equal(large, undefined);
   assert.ok(many[0] && !many.at(-1));
 });
+
+await test("indexes are described in their order, and left out if there are none", async (t) => {
+  const indexes = [["owner", "created"], "address.city"] as const;
+  const types = [define("a", { indexes }), defineEntity("b", { indexes }),
+    define("c", { indexes: [] })];
+  const fields = [["owner", "created"], ["address.city"]];
+  for (const all of [await sent(t, ...types), Object.values(describe(...types))]) {
+    assert.deepEqual(all.map((one) => one!.indexes), [fields, fields, undefined]);
+  }
+});
+
+await test("only define refuses other data under the key indexes", () => {
+  for (const indexes of ["owner", new Map(), [["owner", 1]], [[["owner"]]], null] as never[]) {
+    assert.throws(() => define("t", { indexes }), /indexes of t .* use an array/);
+    assert.equal(describe(defineEntity("t", { indexes })).t!.indexes, undefined);
+  }
+});

@@ -1,15 +1,15 @@
 // The types and actions of "Reads" in ../README.md.
 
 import {
-  type Client, type Comparison, type Context, defineEntity, type EntityType, Map as Tracked,
-  type Watch,
+  type Client, type Comparison, type Context, define, defineEntity, type EntityType,
+  Map as Tracked, shape, type Watch,
 } from "shardbus";
 
 export interface Reading {
   action: "watch" | "next" | "close" | "abort" | "query" | "ids"; tallies?: string; views?: boolean;
   name?: string; type: string; id?: string; method: string; count: number;
   where?: Comparison[]; order_by?: string; descending?: boolean; page_size?: number;
-  limit?: number;
+  limit?: number; orders?: string;
 }
 
 const summary = (total: number) => ({ total, at: new Date(total * 1000) });
@@ -46,6 +46,18 @@ const tally = (name: string, views = true) => defineEntity(name, {
 
 export const tallyTypes = (prefix: string, views = false): EntityType[] =>
   ["state", "events", "map"].map((kind) => tally(`${prefix}_${kind}`, views));
+
+const Details = { owner: "", total: 0, tags: shape.list("") };
+
+export const orderType = (name: string): EntityType => define(name, {
+  shards: 4,
+  state: Details,
+  storedView: (state) => ({ ...state, ...summary(state.total) }),
+  viewShape: { ...Details, ...summary(0) },
+  indexes: [["owner", "at"]],
+  payloadShapes: { put: Details },
+  handlers: { put: ({ state }, details) => void Object.assign(state, details) },
+});
 
 const groups = new Map<unknown, { controller: AbortController; watches: Watch<Summary>[] }>();
 

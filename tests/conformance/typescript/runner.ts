@@ -6,7 +6,7 @@ import { Client, pack, Rejected, ShardbusError, UndeliveredError, unpack, Worker
 import { Dealer } from "zeromq";
 import { TYPES, write } from "./entities.js";
 import { modelType, type Spec } from "./model.js";
-import { type Reading, readActions, tallyTypes } from "./reads.js";
+import { orderType, type Reading, readActions, tallyTypes } from "./reads.js";
 import { type Deployment, openGate, scriptedTypes } from "./scripted.js";
 import { account, showcase } from "./showcase.js";
 
@@ -126,6 +126,7 @@ const ACTIONS = {
   async host(command: Command) {
     const types = command.scripted ? scriptedTypes(command.scripted, command)
       : command.model ? command.model.map(modelType)
+      : command.orders ? [orderType(command.orders)]
       : command.tallies ? tallyTypes(command.tallies, command.views)
       : command.values ? [showcase, account] : TYPES;
     workers.set(command.worker, await Worker.start(command.addresses, types, optionsOf(command)));

@@ -70,6 +70,7 @@ class _Describer:
             "state": self._or_any(self._state) if has_state else ANY,
             "events": self._or_any(self._events) if kind.has_events else ANY,
             "view": self._or_any(self._reply, "view") if kind.has_view else ANY,
+            **({"indexes": kind.durability.indexes} if kind.durability.indexes else {}),
             "methods": {name: {"parameters": self._or_any(self._parameters, name),
                                "reply": self._or_any(self._reply, name),
                                "flags": _flags(self._marks.get(name, Marks()))}

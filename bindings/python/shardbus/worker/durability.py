@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 import types
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from .. import behaviour, checks, wire
@@ -35,6 +36,7 @@ class Durability(NamedTuple):
     version: int = 1
     strict_state: bool = False
     view: bool = False
+    indexes: tuple[tuple[str, ...], ...] = ()
 
     @property
     def durable(self) -> bool:
@@ -93,6 +95,23 @@ class Durability(NamedTuple):
             if mark.access == "reentrant":
                 raise InvalidArgument(f"{subject}, so {name} cannot be reentrant: its changes "
                                       "could not be rolled back alone; remove the decorator")
+
+
+def index_fields(indexes: object) -> tuple[tuple[str, ...], ...]:
+    """Returns the fields of each index. The node checks them against the view."""
+    if isinstance(indexes, str) or not isinstance(indexes, Sequence):
+        raise TypeError(f"indexes={indexes!r}: use a list such as ['total', ('owner', 'created')]")
+    if isinstance(indexes, tuple) and len(indexes) > 1 and _are_names(indexes):
+        raise TypeError(f"indexes={indexes!r} is ambiguous; write [{indexes!r}] for one index, or "
+                        f"{list(indexes)!r} for an index on each field")
+    for index in indexes:
+        if not isinstance(index, str) and not _are_names(index):
+            raise TypeError(f"indexes has the item {index!r}; use a field name or a tuple of them")
+    return tuple((index,) if isinstance(index, str) else tuple(index) for index in indexes)
+
+
+def _are_names(fields: object) -> bool:
+    return isinstance(fields, Sequence) and all(isinstance(field, str) for field in fields)
 
 
 def state_owner(cls: type) -> type | None:

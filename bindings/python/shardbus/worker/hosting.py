@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from datetime import timedelta
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypedDict, TypeVar, cast
@@ -15,7 +15,7 @@ from ..error_table import InvalidArgument
 from ..stored_messages import Redelivery
 from ..values.hints import classes_in
 from .binding import EntityClass
-from .durability import Durability
+from .durability import Durability, index_fields
 from .placement import Placement, RebalancePolicy, joined_roles
 
 if TYPE_CHECKING:
@@ -70,6 +70,7 @@ class Options(TypedDict, total=False):
     roles: str | Iterable[str]
     spread_zones: bool
     view: bool
+    indexes: Sequence[str | Sequence[str]]
 
 
 class _Marker:
@@ -136,7 +137,8 @@ def host(name: str, shards: int = 256, *,
          rebalance: RebalancePolicy | None = None, strict_state: bool = False,
          validate: bool = False, max_concurrency: int | None = None,
          redelivery: Redelivery | None = None, roles: str | Iterable[str] = (),
-         spread_zones: bool = False, view: bool = False) -> Callable[[_Class], _Class]:
+         spread_zones: bool = False, view: bool = False,
+         indexes: Sequence[str | Sequence[str]] = ()) -> Callable[[_Class], _Class]:
     """Like `define`, but all that protects data is off until an option turns it on.
 
     The entities are kept in memory for good, and their arguments are not checked.
@@ -152,7 +154,8 @@ def host(name: str, shards: int = 256, *,
     placed = Placement(placement, allocation_strategy, partitioner, rebalance, joined_roles(roles),
                        spread_zones)
     durability = Durability("none" if persistence is None else persistence, remember, reads,
-                            snapshot_every, keep_events, version, strict_state, view)
+                            snapshot_every, keep_events, version, strict_state, view,
+                            index_fields(indexes))
     checks.flag("validate", validate)
     settings.update(durability.encode())
 

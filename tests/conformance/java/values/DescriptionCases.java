@@ -86,6 +86,17 @@ final class DescriptionCases {
         + "[o ?[map [enum OPEN paid] any] true]]]", state(All.class, Codec.UNCHANGED));
   }
 
+  public static void indexesAreDescribedInTheirOrder() {
+    equal(false, describe(type(), Codec.UNCHANGED).containsKey("indexes"));
+    for (var type : List.of(type(), EntityType.define("t", Object::new).inMemory())) {
+      type.index("owner", "created").index("address.city");
+      equal("[[owner created] [address.city]]",
+          text(describe(type, Codec.UNCHANGED).get("indexes")));
+      contains("\"indexes\":[[\"owner\",\"created\"],[\"address.city\"]]",
+          Description.toJson(List.of(type), false, Codec.UNCHANGED));
+    }
+  }
+
   public static void onlyFieldsThatNoNewEntityFillsHaveDefaults() {
     record State(Line direct, List<Line> listed, Optional<Line> maybe) {}
 

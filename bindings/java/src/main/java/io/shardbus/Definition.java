@@ -26,6 +26,7 @@ final class Definition<E> {
   final Set<String> cancellable = new HashSet<>();
   final Set<String> coalesced = new HashSet<>();
   final Map<String, Redelivery> redelivery = new TreeMap<>(); // by method; "" for all others
+  final List<List<String>> indexes = new ArrayList<>();
   final List<CodeScan.Callback> constructionCode = new ArrayList<>();
   List<CodeScan.Callback> applyCode = List.of();
   List<CodeScan.Callback> activationCode = List.of();

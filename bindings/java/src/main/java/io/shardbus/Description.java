@@ -75,6 +75,9 @@ final class Description {
         "events", type.eventType == null ? Shapes.ANY : events(),
         "view", results.of(type.viewType, false, depth),
         "methods", methods));
+    if (!type.indexes.isEmpty()) {
+      whole.put("indexes", type.indexes);
+    }
     EntityType.Upgrade upgrade = type.eventType == null ? type.upgradeState : type.upgradeEvent;
     if (type.defined && type.version > 1 && upgrade == null) {
       whole.put("upgrades", false);

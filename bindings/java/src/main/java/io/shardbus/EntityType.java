@@ -173,6 +173,12 @@ public final class EntityType<E> {
     return option("view", true);
   }
 
+  /** Adds one index on these fields of the view, in this order. The field {@code a.b} is nested. */
+  public EntityType<E> index(String... fields) {
+    edit().indexes.add(List.of(fields));
+    return this;
+  }
+
   /**
    * Also refuses what is dropped by default: an unknown key in a moved state, a stored key that an
    * annotation ignores, the content of a transient or ignored field, the class of a value that is
