@@ -37,7 +37,7 @@ add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp 
 target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load shardbus_render)
 
 # Code that runs once per message, in a broker or a benchmark, is fully optimised.
-shardbus_tool_library(shardbus_tools common/address.cpp common/duration.cpp
+shardbus_tool_library(shardbus_tools common/duration.cpp
                       common/process.cpp common/secrets.cpp common/words.cpp
                       $<TARGET_OBJECTS:shardbus_os>)
 shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
@@ -60,7 +60,7 @@ shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_l
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
                       daemon/http_options.cpp daemon/store_options.cpp daemon/audit_log.cpp
                       daemon/security_options.cpp daemon/token_file.cpp daemon/gateway.cpp
-                      daemon/otel_environment.cpp)
+                      daemon/otel_environment.cpp common/address.cpp)
 target_link_libraries(shardbus_config PUBLIC shardbus_tools PRIVATE tomlplusplus::tomlplusplus)
 if(TARGET shardbus::http)
   target_link_libraries(shardbus_config PUBLIC shardbus::http)

@@ -1,5 +1,5 @@
-// The library's grammar of addresses, so that shardbusd can check them without starting a node.
-// tests/network/grammar_test.cpp keeps the two equal.
+// Addresses in settings, read by the library's parser so that shardbusd can check them without
+// starting a node.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 shardbus_module(node HOT reply_port.cpp
   SOURCES cancellation.cpp context.cpp rejected.cpp operation.cpp payload_tree.cpp query.cpp
-  condition_text.cpp
+  address.cpp condition_text.cpp
   client.cpp codec.cpp enqueue.cpp entity.cpp node.cpp testing.cpp trace.cpp traffic.cpp
   control.cpp events.cpp retried_ask.cpp retry.cpp retry_slot.cpp security.cpp tell_wait.cpp
   define.cpp nil_refusal.cpp)

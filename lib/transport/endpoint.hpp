@@ -1,5 +1,5 @@
-// The grammar of addresses and address lists. The programs have their own copy in
-// bin/common/address.hpp, as they see only public headers; a test keeps the two equal.
+// The grammar of addresses and address lists. The programs reach it through
+// shardbus/detail/address.hpp.
 #pragma once
 
 #include <cstdint>

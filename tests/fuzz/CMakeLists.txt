@@ -66,4 +66,5 @@ set(gateway gateway/from_json.cpp gateway/origins.cpp gateway/query.cpp gateway/
     server/message.cpp text.cpp)
 list(TRANSFORM gateway PREPEND ../../lib/http/)
 shardbus_fuzz(gateway SOURCES ${gateway} ../../lib/api/condition_text.cpp
-              LIBRARY base/errors.cpp transport/endpoint.cpp transport/ip_address.cpp wire/text.cpp)
+              LIBRARY base/errors.cpp json/packer.cpp json/writer.cpp transport/endpoint.cpp
+                      transport/ip_address.cpp wire/text.cpp)

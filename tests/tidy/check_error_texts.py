@@ -11,8 +11,7 @@ HARMLESS = {
     "bin/shardbusctl.cpp": "failure.text.find(word",  # hides passwords
     "bin/ctl/dead_letters/selection.cpp": "*filter.text",  # the operator's own search
     "bin/ctl/payload_json.cpp": 'text.find("] ")',  # shortens the parser's message
-    "lib/api/control.cpp": "name.ends_with(",  # these two read a value, not an error
-    "lib/http/gateway/from_json.cpp": 'text == "',
+    "lib/api/control.cpp": "name.ends_with(",  # reads a value, not an error
 }
 
 ERROR = r"\b\w*(?:error|status|reply|failure|failed|fault|refusal|reject|probe|event|letter)\w*"

@@ -9,7 +9,8 @@ function(shardbus_unit_test name)
 endfunction()
 
 shardbus_unit_test(core FOLDERS core WITH BUSY LONG Indirect.SurvivorsOfFour*)
-shardbus_unit_test(base FOLDERS api base transport wire WITH SOURCES ../support/wire_recode.cpp)
+shardbus_unit_test(base FOLDERS api base json transport wire
+                   WITH SOURCES ../support/wire_recode.cpp)
 shardbus_unit_test(runtime FOLDERS client runtime)
 if(SHARDBUS_BUILD_TOOLS)
   shardbus_unit_test(bin FOLDERS bin WITH LIBS shardbus_builtin_types shardbus_config shardbus_load

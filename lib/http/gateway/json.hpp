@@ -22,11 +22,6 @@ void append_json(std::string& out, const msgpack::object& value);
 // Bytes that are not UTF-8 appear as \xNN.
 std::string json_string(std::string_view bytes);
 
-// Whether an object with only this key stands for a value that JSON lacks.
-inline bool is_form(std::string_view key) {
-  return key == "$bin" || key == "$str" || key == "$ext" || key == "$float" || key == "$map";
-}
-
 struct Packed {
   void write(const char* data, std::size_t size) { bytes.append(data, size); }
   msgpack::packer<Packed> packer() { return {*this}; }

@@ -1,10 +1,10 @@
-// Reads only what json_writer.cpp writes, which has no spaces and three kinds of escape.
-#include <bit>
+// Scans only what json_writer.cpp writes, which has no spaces and three kinds of escape.
+#include <algorithm>
 #include <charconv>
 
 #include "runtime/views/view_json.hpp"
+#include "shardbus/detail/json_packer.hpp"
 #include "wire/text.hpp"
-#include "wire/writer.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -18,44 +18,40 @@ bool read_whole(std::string_view text, Number& number, Base... base) {
 // Its functions return false for anything else.
 class JsonReader {
  public:
-  JsonReader(std::string_view json, std::string& out) : rest_(json), out_(out) {}
+  JsonReader(std::string_view json, detail::JsonPacker& out) : rest_(json), out_(out) {}
 
-  bool document() { return take("{") && container(true, 0) && rest_.empty(); }
+  bool document() { return take('{') && container(true, 0) && rest_.empty(); }
 
  private:
+  bool take(char sign) {
+    if (!rest_.starts_with(sign)) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
   bool take(std::string_view token) {
     if (!rest_.starts_with(token)) return false;
     rest_.remove_prefix(token.size());
     return true;
   }
 
-  bool literal(std::string_view token, char packed) {
-    if (!take(token)) return false;
-    out_ += packed;
-    return true;
-  }
-
   bool value(int depth) {
     if (depth > kViewDepthMax) return false;
-    if (take("\"")) return text();
-    if (take("[")) return container(false, depth);
-    if (take("{")) return bytes() || container(true, depth);
-    return literal("null", '\xc0') || literal("false", '\xc2') || literal("true", '\xc3') ||
-           number();
+    if (take('"')) return text() && out_.string(text_);
+    if (take('[')) return container(false, depth);
+    if (take('{')) return bytes() || container(true, depth);
+    if (take("null")) return out_.null();
+    if (take("true")) return out_.boolean(true);
+    return take("false") ? out_.boolean(false) : number();
   }
 
   bool container(bool is_map, int depth) {
-    const std::size_t start = out_.size();
-    std::size_t count = 0;
-    for (; !take(is_map ? "}" : "]"); ++count) {
-      if (count > 0 && !take(",")) return false;
-      if (is_map && !(take("\"") && text() && take(":"))) return false;
+    out_.open();
+    for (bool first = true; !take(is_map ? '}' : ']'); first = false) {
+      if (!first && !take(',')) return false;
+      if (is_map && !(take('"') && text() && out_.key(text_) && take(':'))) return false;
       if (!value(depth + 1)) return false;
     }
-    std::string head;
-    is_map ? wire::Writer(head).map(count) : wire::Writer(head).array(count);
-    out_.insert(start, head);
-    return true;
+    return is_map ? out_.end_object() : out_.end_array();
   }
 
   bool take_hex_byte() {
@@ -66,19 +62,28 @@ class JsonReader {
     return true;
   }
 
+  template <char... Ends>
+  std::string_view take_before() {
+    const auto ends = [](char one) { return ((one == Ends) || ...); };
+    const std::string_view part(rest_.begin(), std::find_if(rest_.begin(), rest_.end(), ends));
+    rest_.remove_prefix(part.size());
+    return part;
+  }
+
+  // Sets `text_`, which is a copy only if it has escapes.
   bool text() {
-    scratch_.clear();
-    while (!take("\"")) {
-      if (take("\\u00")) {
-        if (!take_hex_byte()) return false;
-        continue;
+    text_ = take_before<'"', '\\'>();
+    if (rest_.starts_with('\\')) {
+      for (scratch_ = text_; take('\\'); scratch_ += take_before<'"', '\\'>()) {
+        if (const char* sign = rest_.data(); take('"') || take('\\')) {
+          scratch_ += *sign;
+        } else if (!take("u00") || !take_hex_byte()) {
+          return false;
+        }
       }
-      if (rest_.empty() || (take("\\") && rest_.find_first_of("\"\\") != 0)) return false;
-      scratch_ += rest_.front();
-      rest_.remove_prefix(1);
+      text_ = scratch_;
     }
-    wire::Writer(out_).str(scratch_);
-    return wire::valid_utf8(scratch_);
+    return take('"') && wire::valid_utf8(text_);
   }
 
   // Takes nothing unless the whole object stands for bytes.
@@ -91,43 +96,32 @@ class JsonReader {
       rest_ = start;
       return false;
     }
-    wire::Writer(out_).bin(scratch_);
-    return true;
+    return out_.binary(scratch_);
   }
 
   bool number() {
-    const std::string_view digits = rest_.substr(0, rest_.find_first_of(",]}"));
-    rest_.remove_prefix(digits.size());
-    if (std::uint64_t natural = 0; read_whole(digits, natural)) {
-      wire::Writer(out_).uint(natural);
-    } else if (std::int32_t small = 0; read_whole(digits, small)) {
-      fixed('\xd2', static_cast<std::uint32_t>(small), 4);  // TypeScript reads 64 bits as a bigint
-    } else if (std::int64_t large = 0; read_whole(digits, large)) {
-      fixed('\xd3', static_cast<std::uint64_t>(large), 8);
-    } else if (double real = 0; read_whole(digits, real)) {
-      fixed('\xcb', std::bit_cast<std::uint64_t>(real), 8);
-    } else {
-      return false;
+    const std::string_view digits = take_before<',', ']', '}'>();
+    if (std::uint64_t natural = 0; read_whole(digits, natural))
+      return out_.number_unsigned(natural);
+    if (std::int64_t whole = 0; read_whole(digits, whole)) {
+      const bool small = whole >= INT32_MIN;  // TypeScript reads 64 bits as a bigint
+      return out_.fixed(small ? '\xd2' : '\xd3', static_cast<std::uint64_t>(whole), small ? 4 : 8);
     }
-    return true;
+    double real = 0;
+    return read_whole(digits, real) && out_.real(real);
   }
 
-  void fixed(char head, std::uint64_t bits, unsigned width) {
-    out_ += head;
-    while (width-- > 0) out_ += static_cast<char>(bits >> (8 * width));
-  }
-
+  std::string_view text_;
   std::string_view rest_;
-  std::string& out_;
+  detail::JsonPacker& out_;
   std::string scratch_;
 };
 
 }  // namespace
 
 Result<std::string> view_from_json(std::string_view json) {
-  std::string packed;
-  packed.reserve(json.size());
-  if (json.size() <= kViewBytesMax && JsonReader(json, packed).document()) return packed;
+  detail::JsonPacker packer(detail::JsonObjects::plain, json.size());
+  if (json.size() <= kViewBytesMax && JsonReader(json, packer).document()) return packer.take();
   return Status(Errc::store_corrupt, "a stored view is damaged");
 }
 

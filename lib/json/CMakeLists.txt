@@ -1,0 +1,1 @@
+shardbus_module(json SOURCES packer.cpp writer.cpp)
