@@ -74,6 +74,7 @@ conformance npm             command:npm
 conformance golang-go       command:go
 conformance openjdk-17-jdk-headless command:javac
 conformance maven           command:mvn
+postgres pgbouncer          program:pgbouncer
 postgres postgresql         program:initdb
 restarts nginx-light        program:nginx
 restarts haproxy            program:haproxy
@@ -97,7 +98,6 @@ full    spin                program:spin
 full    abigail-tools       program:abidiff
 full    valgrind            program:valgrind
 full    iproute2            program:ss
-full    pgbouncer           program:pgbouncer
 full    libcpp-httplib-dev  header:httplib.h
 full    doxygen             program:doxygen
 full    curl                program:curl
