@@ -82,7 +82,8 @@ Json ApplicationData::entities(const Target& request) const {
     Json::to_msgpack(arguments, payload);
     reply = node_.ask_packed("stored_ids", payload);
   }
-  const msgpack::object_handle tree = msgpack::unpack(reply.value().data(), reply->size());
+  const std::string& bytes = reply.value();
+  const msgpack::object_handle tree = msgpack::unpack(bytes.data(), bytes.size());
   const auto page = tree.get().as<ListedPage>();
   Json rows = Json::array();
   for (const auto& [id, view] : page.rows)
