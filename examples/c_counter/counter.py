@@ -75,7 +75,7 @@ class Query(Sized):
     _fields_ = [
         ("type", c.c_char_p), ("where", c.c_void_p), ("where_count", c.c_size_t),
         ("order_by", c.c_char_p), *fields(c.c_uint32, "descending page_size"),
-        ("timeout_ms", c.c_uint64)]
+        *fields(c.c_uint64, "timeout_ms limit")]
 
 
 class Row(c.Structure):
