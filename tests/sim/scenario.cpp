@@ -50,7 +50,7 @@ class Scenario {
   explicit Scenario(const ScenarioOptions& options)
       : options_(options), random_(options.seed * 2 + 1), world_(make_config()) {
     NetworkConfig network = make_network();
-    if (options_.enqueue) draw_queue_limit(network);
+    if (options_.enqueue) draw_queue_limit();
     if (world_.config().workload.features.large_states)
       network.bytes_per_second = mix_.lossless ? 25'000'000 : 2'500'000;
     world_.network().configure(network);
@@ -280,11 +280,9 @@ class Scenario {
     shorten(config.data.held_wait, 500, 5);
   }
 
-  // On a network that stalls, an entity handles fewer messages than it is sent. Only a limit then
-  // slows the producers, as it would in production.
-  void draw_queue_limit(const NetworkConfig& network) {
+  void draw_queue_limit() {
     Random random(options_.seed ^ kQueueLimitSalt);
-    if (network.tail > 0 || random.chance(0.3))
+    if (random.chance(0.3))
       world_.limit_stored_tells(random.between(1, std::uint64_t{4} << random.below(7)));
   }
 
