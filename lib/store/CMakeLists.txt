@@ -1,5 +1,6 @@
 file(GLOB remember_sources CONFIGURE_DEPENDS remember_*.cpp)
-shardbus_module(store SOURCES checksum.cpp history.cpp memory_database.cpp memory_store.cpp open.cpp
+shardbus_module(store SOURCES checksum.cpp history.cpp index_builder.cpp
+                memory_database.cpp memory_store.cpp open.cpp
                 pooled_store.cpp session_pool.cpp session_store.cpp sql_rows.cpp url.cpp
                 row_shapes.cpp rows_open.cpp switchover_vote.cpp ${remember_sources}
                 DEPS ${SHARDBUS_ZLIB_TARGET})
@@ -15,7 +16,7 @@ shardbus_module(store SOURCES backup/archive.cpp backup/archive_file.cpp backup/
 #
 # The SQL files of each version become the result of the driver's schema_sql(version).
 function(shardbus_store_driver folder library)
-  set(versions VERSION_1 VERSION_2 VERSION_3 VERSION_4 VERSION_5 VERSION_6)
+  set(versions VERSION_1 VERSION_2 VERSION_3 VERSION_4 VERSION_5 VERSION_6 VERSION_7)
   cmake_parse_arguments(PARSE_ARGV 2 driver "" "" "SOURCES;${versions}")
   set(steps "")
   foreach(version IN LISTS versions)
@@ -41,16 +42,18 @@ endfunction()
 
 if(SHARDBUS_SQLITE_TARGET)
   shardbus_store_driver(sqlite ${SHARDBUS_SQLITE_TARGET}
-    SOURCES connection.cpp driver.cpp file_lock.cpp file_rows.cpp schema.cpp tables.cpp
+    SOURCES connection.cpp driver.cpp file_indexes.cpp file_lock.cpp file_rows.cpp schema.cpp
+            tables.cpp
     VERSION_1 schema.sql
     VERSION_2 version_2.sql
-    VERSION_3 version_3.sql)
+    VERSION_3 version_3.sql
+    VERSION_4 version_4.sql)
 endif()
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
             row_copy.cpp schema.cpp server_rows.cpp server_session.cpp cancel.cpp hosts.cpp
-            operation_log.cpp repair.cpp scrub.cpp server_facts.cpp
+            operation_log.cpp repair.cpp scrub.cpp server_facts.cpp server_indexes.cpp
     VERSION_1 tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
               cleanup.sql plans.sql
     VERSION_2 version_2.sql away.sql partitions.sql plans.sql
@@ -61,7 +64,8 @@ if(SHARDBUS_POSTGRESQL_TARGET)
               version_4/older_nodes.sql plans.sql
     VERSION_5 version_5/tables.sql version_5/operation_log.sql version_5/older_nodes.sql
               version_5/grants.sql plans.sql
-    VERSION_6 version_6/renewals.sql version_6/replication.sql plans.sql)
+    VERSION_6 version_6/renewals.sql version_6/replication.sql plans.sql
+    VERSION_7 version_7/tables.sql version_7/commit.sql version_7/indexes.sql plans.sql)
 endif()
 
 add_subdirectory(databases)

@@ -155,7 +155,7 @@ void MemoryDatabase::apply(const Fence& fence, const EntityWrite& write) {
   if (entity.revision != write.revision) entity.epoch = fence.epoch;
   entity.revision = write.revision;
   if (write.state) entity.state = *write.state;
-  if (write.view) entity.view = *write.view;
+  if (write.view) entity.view = KeyedView(*write.view).json();
   entity.events.erase(entity.events.begin(), entity.events.upper_bound(write.remove_events_to));
   for (const Event& event : write.events) {
     entity.events[event.revision] = {event.revision, event.version, event.data, fence.epoch, now};

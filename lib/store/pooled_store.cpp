@@ -4,6 +4,7 @@
 
 #include "store/call_queue.hpp"
 #include "store/drivers.hpp"
+#include "store/index_builder.hpp"
 #include "store/lane_meter.hpp"
 #include "store/session_pool.hpp"
 #include "transport/threads.hpp"
@@ -15,16 +16,22 @@ constexpr milliseconds kPruneInterval{1000};
 constexpr milliseconds kUnusedSessionTime{5000};
 constexpr milliseconds kSuspension{30'000};
 
-class PruneCall final : public Call {
+// One step of background work, which says whether more is left.
+class UpkeepCall final : public Call {
  public:
-  PruneCall() : Call(CallKind::prune, 0) {}
-  std::future<bool> more_left() { return finished_.get_future(); }
-  void finish(Status status) override { finished_.set_value(status.ok() && more_); }
+  using Work = std::function<bool(Session&)>;
+
+  explicit UpkeepCall(Work work) : Call(CallKind::prune, 0), work_(std::move(work)) {}
+  std::future<Result<bool>> more_left() { return finished_.get_future(); }
+  void finish(Status status) override {
+    finished_.set_value(status.ok() ? Result<bool>(more_) : Result<bool>(std::move(status)));
+  }
 
  private:
-  void execute(Session& session) override { more_ = session.prune(); }
+  void execute(Session& session) override { more_ = work_(session); }
 
-  std::promise<bool> finished_;
+  Work work_;
+  std::promise<Result<bool>> finished_;
   bool more_ = false;
 };
 
@@ -55,6 +62,7 @@ class PooledStore final : public SessionStore, public ServerWitness {
  public:
   PooledStore(std::unique_ptr<SessionSource> source, const PoolOptions& options)
       : pool_(std::move(source), options),
+        builder_(options.log, pool_.describe().location),
         queues_(std::make_shared<LaneQueues>(options)),
         history_(options.history),
         database_(
@@ -119,6 +127,10 @@ class PooledStore final : public SessionStore, public ServerWitness {
     std::vector<ServerMark> here = marks;
     std::erase_if(here, [this](const ServerMark& mark) { return mark.database != database_; });
     history_->set_others(std::move(here), pool_.health().available);
+  }
+
+  void keep_indexes(const std::shared_ptr<const IndexesByType>& wanted) override {
+    builder_.want(wanted);
   }
 
   std::shared_ptr<RememberStore> remember_store() override {
@@ -186,14 +198,36 @@ class PooledStore final : public SessionStore, public ServerWitness {
         pool_.close_unused();
         trimmed = now;
       }
-      auto call = std::make_shared<PruneCall>();
-      auto more_left = call->more_left();
-      queues_->push(std::move(call));
-      pause = more_left.get() ? milliseconds(1) : kPruneInterval;
+      const Result<bool> more = run_upkeep([](Session& session) { return session.prune(); });
+      const bool prunes = more && *more;
+      const bool builds = more && build_indexes(prunes ? now : now + kPruneInterval);
+      pause = prunes || builds ? milliseconds(1) : kPruneInterval;
     }
   }
 
+  // True if more is left. It rests as long as it works, which leaves commits half of the time.
+  bool build_indexes(SessionPool::Clock::time_point until) {
+    while (builder_.wants_step()) {
+      const auto began = SessionPool::Clock::now();
+      const Result<bool> more = run_upkeep([this](Session& on) { return builder_.step(on); });
+      const auto ended = SessionPool::Clock::now();
+      if (closed_.wait_for(ended - began) != std::future_status::timeout) break;
+      builder_.report(more ? Status() : more.error());
+      if (!more || !*more) break;
+      if (ended >= until) return true;
+    }
+    return false;
+  }
+
+  Result<bool> run_upkeep(UpkeepCall::Work work) {
+    auto call = std::make_shared<UpkeepCall>(std::move(work));
+    auto more_left = call->more_left();
+    queues_->push(std::move(call));
+    return more_left.get();
+  }
+
   SessionPool pool_;
+  IndexBuilder builder_;
   std::shared_ptr<LaneQueues> queues_;
   std::shared_ptr<History> history_;
   std::uint64_t database_;

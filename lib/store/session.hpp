@@ -10,6 +10,7 @@
 #include "base/hash.hpp"
 #include "base/model/purge.hpp"
 #include "shardbus/store.hpp"
+#include "store/index_tables.hpp"
 
 namespace shardbus::store {
 
@@ -17,7 +18,7 @@ namespace postgresql {
 class Connection;
 }
 
-// The highest `meta.version` that this release can use; but see sqlite::kViewsVersion.
+// The highest `meta.version` that this release can use; but see sqlite::kNewestVersion.
 inline constexpr std::uint32_t kSchemaVersion = 2;
 // A result ends with the entity or row that takes it past this size.
 inline constexpr std::size_t kPageBytes = 16U << 20;
@@ -48,6 +49,8 @@ class Session {
   virtual Scrubbed scrub(const Scrub& what) = 0;
   virtual std::vector<TypeSummary> summarize() = 0;
   virtual ScanPage scan(const Scan& range) = 0;
+  // Null if the database can have no indexes.
+  virtual IndexTables* indexes() { return nullptr; }
 
   virtual std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,
                                                std::uint32_t shard_count) = 0;

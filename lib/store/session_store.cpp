@@ -231,6 +231,13 @@ void SessionStore::scan(Scan range, Done<ScanPage> done) {
                    [kept = std::move(range)](Session& session) { return session.scan(kept); }));
 }
 
+void SessionStore::read_index(IndexRead read, Done<IndexEntries> done) {
+  submit(make_call(CallKind::scan, 0, std::move(done), [kept = std::move(read)](Session& session) {
+    IndexTables* const tables = session.indexes();
+    return tables != nullptr ? tables->read(kept) : IndexEntries{IndexEntries::State::unsupported};
+  }));
+}
+
 void SessionStore::summarize(Done<std::vector<TypeSummary>> done) {
   submit(make_call(CallKind::inspect, 0, std::move(done), [](Session& session) {
     auto types = session.summarize();

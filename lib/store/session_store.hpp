@@ -50,7 +50,10 @@ using SubmitCall = std::function<void(std::shared_ptr<Call>)>;
 // A RememberStore that waits for the calls it submits.
 std::shared_ptr<RememberStore> remember_through(SubmitCall submit);
 
-class SessionStore : public Store, public DeadLetterRemover, public EntityScrubber {
+class SessionStore : public Store,
+                     public DeadLetterRemover,
+                     public EntityScrubber,
+                     public IndexStore {
  public:
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;
@@ -72,6 +75,8 @@ class SessionStore : public Store, public DeadLetterRemover, public EntityScrubb
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
   void newest_partition(std::string type, std::string layout, Done<Partition> done) override;
   void scan(Scan range, Done<ScanPage> done) override;
+  void keep_indexes(const std::shared_ptr<const IndexesByType>& /*wanted*/) override {}
+  void read_index(IndexRead read, Done<IndexEntries> done) override;
 
   virtual void submit(std::shared_ptr<Call> call) = 0;
   // Changes the size of the connection pool, if there is one, without disturbing any call.

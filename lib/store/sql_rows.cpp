@@ -131,6 +131,14 @@ Partition read_partition(const SqlRow& row) {
   return {row.bytes(0), row.bytes(1), row.u32(2), row.u64(3), row.bytes(4)};
 }
 
+StoredIndex read_stored_index(const SqlRow& row) {
+  StoredIndex index{row.bytes(0), row.u64(1), row.u64(2), row.u64(3)};
+  if (!row.is_null(4)) index.built_to = row.bytes(4);
+  index.dropped = row.i64(5) != 0;
+  index.has_unkeyed = row.i64(6) != 0;
+  return index;
+}
+
 TypeSummary read_summary(const SqlRow& row) {
   return {row.bytes(0), row.u64(1), row.u64(2), row.u64(3), row.u64(4),
           row.u64(5),   row.u64(6), row.u64(7), row.u64(8), row.u64(9)};

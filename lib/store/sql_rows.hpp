@@ -38,6 +38,9 @@ inline SqlValue sql_bytes(std::string_view bytes) {
   value.bytes = bytes.empty() ? "" : bytes;
   return value;
 }
+inline SqlValue sql_optional(const std::optional<std::string>& bytes) {
+  return bytes ? SqlValue(*bytes) : SqlValue();
+}
 inline SqlValue sql_data(const State& state) {
   return state.data ? SqlValue(*state.data) : SqlValue();
 }
@@ -87,6 +90,7 @@ DeadLetter read_dead_letter(const SqlRow& row);
 Operation read_operation(const SqlRow& row);
 Lease read_lease(const SqlRow& row);
 Partition read_partition(const SqlRow& row);
+StoredIndex read_stored_index(const SqlRow& row);
 TypeSummary read_summary(const SqlRow& row);
 // The columns are the arguments of ScanCollector::add.
 template <class Rows>

@@ -1,4 +1,4 @@
-"""Schema 6 beside a broker of 0.3.0, and the way back that bin/docs/upgrading.md describes."""
+"""Schema 7 beside a broker of 0.3.0, and the way back of lib/docs/deploy/upgrading.md."""
 
 import collections
 
@@ -16,7 +16,7 @@ def test_an_older_broker_recognises_the_repeats_of_logged_calls():
         replies = calls.send(old.address, 0)
         new = cluster.add("new")
         cluster.wait_settled()
-        assert server.sql("SELECT max(version) FROM shardbus.migrations") == [["6"]]
+        assert server.sql("SELECT max(version) FROM shardbus.migrations") == [["7"]]
         server.sql(KEEP_LOG)
         old.ctl_json("drain", "old")
         beside_old = SlotCalls([f"d{number}" for number in range(900)])

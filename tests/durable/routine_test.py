@@ -87,7 +87,7 @@ def test_a_node_that_may_not_migrate_goes_on_with_schema_4(cluster, database, ap
                   'GRANT ALL ON ALL TABLES IN SCHEMA shardbus TO "App;1"')
     node = cluster.add("a", *DURABLE, app_url, "--cluster", "new")
     calls = SlotCalls(["ann"] * 100)
-    for version in (4, 6):
+    for version in (4, 7):
         replies = calls.send(node.address, version)
         assert sql(database, "SELECT max(version) FROM shardbus.migrations") == [[str(version)]]
         ctl_json("store", "migrate", "--store", database.url)

@@ -6,6 +6,7 @@
 #include "shardbus/store_backup.hpp"
 #include "store/caller.hpp"
 #include "store/databases.hpp"
+#include "store/indexed.hpp"
 
 namespace shardbus::store::test {
 namespace {
@@ -41,6 +42,7 @@ void write_fixture(Caller node) {
   node.commit({{carts, {everything, erase_at("erased", 2)}, true}});
   node.store->remember_store()->write({{"cart", 7, "\0\xff"s}}).check();
   node.repartition({"cart", "", 2, 4, "map"});
+  build_index(node, fixture_index());
 }
 
 void check_fixture(const std::string& url) {
@@ -77,13 +79,14 @@ void check_version_2(const std::string& url) {
 
 void adopt(const std::string& url, std::uint32_t version) {
   const std::uint32_t with_views = url.starts_with("sqlite") ? 3 : 4;
-  const std::uint32_t newest = url.starts_with("sqlite") ? 3 : 6;
+  const std::uint32_t newest = url.starts_with("sqlite") ? 4 : 7;
   {
     const Caller tool{open_store({.url = url}, "shardbus", StoreAccess::read_only).value()};
     EXPECT_EQ(tool.store->describe().schema, version);
     EXPECT_EQ(tool.state("\0\xff"s), "snapshot");
     EXPECT_EQ(tool.summary().size(), 2);
     EXPECT_EQ(tool.load("\0\xff"s).view, version >= with_views ? kFixtureView : "");
+    EXPECT_EQ(indexed_ids(tool).value_or(Ids()), version == newest ? Ids{"\0\xff"s} : Ids());
   }
   check_fixture(url);
   if (version >= 2) check_version_2(url);
@@ -101,7 +104,7 @@ std::string load_postgresql(std::uint32_t version) {
 }
 
 class Fixtures : public testing::TestWithParam<std::uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2, 3));
+INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2, 3, 4));
 
 TEST_P(Fixtures, MV44_SqliteIsAdopted) {
   const TemporaryFolder folder;
@@ -109,7 +112,7 @@ TEST_P(Fixtures, MV44_SqliteIsAdopted) {
                                        std::to_string(GetParam()) + ".db"));
   adopt("sqlite:" + folder / "old", GetParam());
   EXPECT_EQ(run_sqlite(folder / "old", "SELECT version FROM meta"), std::to_string(GetParam()))
-      << "an older release opens the file until it has a map or a view";
+      << "an older release opens the file until it has a map, a view or an index";
   open_url("sqlite:" + folder / "new");
   const std::string schema =
       "SELECT group_concat(sql) FROM (SELECT * FROM sqlite_master ORDER BY 2)";
@@ -118,7 +121,7 @@ TEST_P(Fixtures, MV44_SqliteIsAdopted) {
 }
 
 class ServerFixtures : public testing::TestWithParam<std::uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3, 4, 5, 6));
+INSTANTIATE_TEST_SUITE_P(Versions, ServerFixtures, testing::Values(1, 2, 3, 4, 5, 6, 7));
 
 TEST_P(ServerFixtures, MV44_PostgresqlIsAdopted) {
   const std::string url = load_postgresql(GetParam());
@@ -153,7 +156,7 @@ TEST(Fixture, NodesMigrateTogetherBesideOnesOfVersion1) {
       "shardbus.writers IN ROW EXCLUSIVE MODE");
   std::vector<std::future<std::shared_ptr<Store>>> opening(6);
   for (auto& one : opening) one = std::async(std::launch::async, [&] { return open_url(url); });
-  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 6);
+  for (auto& one : opening) EXPECT_EQ(one.get()->describe().schema, 7);
   writer("COMMIT");
 
   EXPECT_EQ(old_node("SELECT max(version) FROM shardbus.meta"), "1");
@@ -198,7 +201,7 @@ TEST(Fixture, CanBeWrittenByThisRelease) {
   const TemporaryFolder folder;
   const std::string url = "sqlite:" + folder / "new";
   write_fixture({open_url(url)});
-  adopt(url, 3);
+  adopt(url, 4);
   if (const char* kept = std::getenv("SHARDBUS_WRITE_FIXTURE")) write_fixture({open_url(kept)});
 }
 

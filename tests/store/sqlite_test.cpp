@@ -94,15 +94,15 @@ TEST_F(Sqlite, ClustersDoNotSeeEachOther) {
 }
 
 TEST_F(Sqlite, AForeignNewerOrReadOnlyFileStaysUntouched) {
-  run_sqlite(path, "UPDATE meta SET version = 4");
+  run_sqlite(path, "UPDATE meta SET version = 5");
   const std::string with_log = read_file(path);
   const std::string log = read_file(path + "-wal");
   a.store = nullptr;
-  expect_refused(Errc::version_mismatch, "schema version 4");
+  expect_refused(Errc::version_mismatch, "schema version 5");
   EXPECT_FALSE(std::filesystem::exists(path + "-wal"));
   write_file(path, with_log);
   write_file(path + "-wal", log);
-  expect_refused(Errc::version_mismatch, "schema version 4");
+  expect_refused(Errc::version_mismatch, "schema version 5");
   write_file(path, "");
   expect_refused(Errc::store_corrupt, "-wal");
   std::filesystem::remove(path + "-wal");

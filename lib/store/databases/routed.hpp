@@ -1,6 +1,7 @@
 // The entry points of this folder.
 #pragma once
 
+#include "base/model/view_index.hpp"
 #include "shardbus/databases.hpp"
 #include "store/drivers.hpp"
 
@@ -24,7 +25,9 @@ void restore_settings(const StoreOptions& target, const std::string& cluster,
 std::shared_ptr<RememberStore> routed_remember_store(std::shared_ptr<Routing> routing);
 // Counts each shard once, in the database that has it.
 void summarize_all(std::shared_ptr<Routing> routing, Store::Done<std::vector<TypeSummary>> done);
-// Likewise reads each shard once.
+// These two likewise read each shard once.
 void scan_all(std::shared_ptr<Routing> routing, Scan range, Store::Done<ScanPage> done);
+void read_index_in_all(std::shared_ptr<Routing> routing, IndexRead read,
+                       Store::Done<IndexEntries> done);
 
 }  // namespace shardbus::store::databases

@@ -131,6 +131,7 @@ class RoutedStore final : public Store,
                           public DatabaseSet,
                           public DeadLetterRemover,
                           public EntityScrubber,
+                          public IndexStore,
                           public ServerWitness {
  public:
   explicit RoutedStore(SharedRouting routing) : routing_(std::move(routing)) {}
@@ -290,6 +291,14 @@ class RoutedStore final : public Store,
 
   void scan(Scan range, Done<ScanPage> done) override {
     scan_all(routing_, std::move(range), std::move(done));
+  }
+
+  void keep_indexes(const std::shared_ptr<const IndexesByType>& wanted) override {
+    for (const std::uint32_t number : pools().numbers()) pools().at(number)->keep_indexes(wanted);
+  }
+
+  void read_index(IndexRead read, Done<IndexEntries> done) override {
+    read_index_in_all(routing_, std::move(read), std::move(done));
   }
 
   [[nodiscard]] Description describe() const override {

@@ -4,6 +4,13 @@
 
 namespace shardbus::store::postgresql {
 
+constexpr const char* kCommitSql =
+    "CALL shardbus.commit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, "
+    "$17, $18, $19, $20, $21, NULL)";
+constexpr const char* kKeyedCommitSql =
+    "CALL shardbus.commit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, "
+    "$17, $18, $19, $20, $21, $22, $23, NULL)";
+
 void CommitRequest::add(std::int64_t type, std::int64_t epoch, const ShardCommit& shard) {
   const Fence& fence = shard.fence;
   fences_.add({part_, type, fence.shard, epoch});
@@ -30,7 +37,8 @@ void CommitRequest::add_entity(std::int64_t type, const Fence& fence, const Enti
   } else if (fence.type != wire::kEnqueue) {  // a queue has no revision to check
     unchanged_.add({part_, type, write.id, write.expected_revision});
   }
-  if (write.view) views_.add({part_, type, write.id, *write.view});
+  if (write.view)
+    views_.add({part_, type, write.id, keys_.add(part_, type, write.id, *write.view)});
   if (write.remove_events_to > 0) {
     old_events_.add({part_, type, write.id, sql_bound(write.remove_events_to)});
   }
@@ -76,19 +84,19 @@ std::vector<Outcome> CommitRequest::send(Connection& connection, const Commit& c
   if (!log_.ids().empty()) operations_.add({{}, {}, {}, log_.ids(), {}, {}, log_.records()});
   const std::uint64_t owner = commit.shards.empty() ? 0 : commit.shards[0].fence.owner;
   if (has_changes(commit)) {
-    const Rows result = connection.call(
-        "CALL shardbus.commit($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
-        "$16, $17, $18, $19, $20, $21, NULL)",
-        {options_.cluster,    commit.writer,
-         commit.number,       options_.operation_retention.count(),
-         fences_.value(),     created_.value(),
-         changed_.value(),    unchanged_.value(),
-         old_events_.value(), events_.value(),
-         operations_.value(), old_outbox_.value(),
-         outbox_.value(),     old_reminders_.value(),
-         reminders_.value(),  dead_letters_.value(),
-         releases_.value(),   owner,
-         fenced_revisions_,   views_.value()});
+    std::vector<SqlValue> arguments{options_.cluster,    commit.writer,
+                                    commit.number,       options_.operation_retention.count(),
+                                    fences_.value(),     created_.value(),
+                                    changed_.value(),    unchanged_.value(),
+                                    old_events_.value(), events_.value(),
+                                    operations_.value(), old_outbox_.value(),
+                                    outbox_.value(),     old_reminders_.value(),
+                                    reminders_.value(),  dead_letters_.value(),
+                                    releases_.value(),   owner,
+                                    fenced_revisions_,   views_.value()};
+    keys_.append_to(arguments);
+    const Rows result =
+        connection.call_with(keys_.empty() ? kCommitSql : kKeyedCommitSql, arguments);
     if (!result.is_null(0)) return read_outcomes(result.view(0), part_);
   }
   // There are no changes, or a later commit of the writer has overtaken them.

@@ -1,9 +1,9 @@
-// A Commit as the arguments of the procedure in version_4/commit.sql.
+// A Commit as the arguments of the procedure in version_7/commit.sql, or that of version 4.
 #pragma once
 
 #include "store/postgresql/connection.hpp"
 #include "store/postgresql/operation_log.hpp"
-#include "store/postgresql/row_array.hpp"
+#include "store/postgresql/server_indexes.hpp"
 
 namespace shardbus::store::postgresql {
 
@@ -42,6 +42,7 @@ class CommitRequest {
   RowArray dead_letters_{types_, "message_write"};
   RowArray releases_{types_, "fence"};
   RowArray views_{types_, "view_write"};
+  KeyWrites keys_{types_};
 };
 
 }  // namespace shardbus::store::postgresql

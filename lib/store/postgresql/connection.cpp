@@ -24,7 +24,7 @@ milliseconds work_time(std::size_t bytes) {
   return milliseconds(std::min(bytes, kSmallRowBytes) / 512 + bytes / 4096);
 }
 
-milliseconds work_time(SqlValues values) {
+milliseconds work_time(std::span<const SqlValue> values) {
   std::size_t bytes = 0;
   for (const SqlValue& value : values) bytes += value.bytes.size();
   return work_time(bytes);
@@ -145,7 +145,7 @@ Rows Connection::query(const char* sql, SqlValues values) {
   return execute(sql, values, work_time(values));
 }
 
-Rows Connection::call(const char* sql, SqlValues values) {
+Rows Connection::call_with(const char* sql, std::span<const SqlValue> values) {
   const milliseconds work = work_time(values);
   std::vector<SqlValue> all(values.size() + 1, (options_.timeout + work).count() * 3 / 4);
   std::copy(values.begin(), values.end(), all.begin() + 1);

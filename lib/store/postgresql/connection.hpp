@@ -4,6 +4,7 @@
 #include <libpq-fe.h>
 
 #include <map>
+#include <span>
 
 #include "store/drivers.hpp"
 #include "store/sql_rows.hpp"
@@ -56,7 +57,8 @@ class Connection {
   // `sql` is a literal: its address names the statement. Numbers are sent as bigint.
   Rows query(const char* sql, SqlValues values = {});
   // Calls a procedure, and moves to its result. $1 is how long it may wait for a lock.
-  Rows call(const char* sql, SqlValues values);
+  Rows call(const char* sql, SqlValues values) { return call_with(sql, values); }
+  Rows call_with(const char* sql, std::span<const SqlValue> values);
   void script(const char* sql);
   // Passes on each row as it arrives. `sql` may be any string. If `each` throws, the connection is
   // closed.

@@ -9,7 +9,7 @@ namespace shardbus::store::postgresql {
 // The versions of the schema that add these. Nodes need the first, and can do without the others.
 inline constexpr std::uint32_t kViewsVersion = 4;
 inline constexpr std::uint32_t kOperationLogVersion = 5;
-inline constexpr std::uint32_t kNewestVersion = 6;
+inline constexpr std::uint32_t kNewestVersion = 7;
 
 // The SQL that leads to a version from the one before. The build makes it of this folder's files.
 const char* schema_sql(std::uint32_t version);

@@ -42,6 +42,11 @@ class ServerSession final : public Session {
     return db_->error_state() == "SB003" || db_->error_state() == "42501";
   }
   Connection* server() override { return db_.get(); }
+  // The schema's owner may migrate it while this connection is open.
+  IndexTables* indexes() override {
+    if (!has_indexes(row_types_)) row_types_ = read_row_types(*db_);
+    return has_indexes(row_types_) ? &indexes_ : nullptr;
+  }
 
   Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
                               const std::vector<LeaseRequest>& requests) override {
@@ -274,7 +279,7 @@ class ServerSession final : public Session {
 
   std::vector<Outcome> send(const Commit& commit, bool fenced_revisions) {
     if (commit.shards.size() == 1 && epoch_of(commit.shards[0].fence) > 0 &&
-        try_commit_one(*db_, options_, type(commit.shards[0].fence.type), commit)) {
+        try_commit_one(*db_, row_types_, options_, type(commit.shards[0].fence.type), commit)) {
       return {Outcome::committed};
     }
     CommitRequest request(row_types_, options_, fenced_revisions,
@@ -341,6 +346,8 @@ class ServerSession final : public Session {
   RowTypes row_types_;
   const DriverOptions& options_;
   std::string identity_;
+  ServerIndexes indexes_{*db_, row_types_, options_.cluster,
+                         [this](const std::string& name) { return type(name); }};
   bool has_log_ = schema_version(*db_) >= kOperationLogVersion;
   std::map<std::string, std::int64_t> types_;
 };

@@ -228,6 +228,8 @@ class FileSession final : public Session {
                                              {tables.type(range.type).number, range.from}));
   }
 
+  IndexTables* indexes() override { return schema_ < kNewestVersion ? nullptr : &indexes_; }
+
   std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,
                                        std::uint32_t shard_count) override {
     Tables tables = reading(reader_);
@@ -280,6 +282,7 @@ class FileSession final : public Session {
   Connection checker_{options_};
   Connection reader_{options_};
   Connection inspector_{options_};
+  FileIndexes indexes_{writer_, inspector_, options_.cluster};
   std::vector<std::string> types_;
   std::vector<Partition> partitions_;
 };

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "store/row_shapes.hpp"
+#include "store/sqlite/file_indexes.hpp"
 #include "store/sqlite/file_lock.hpp"
 #include "store/sqlite/schema.hpp"
 
@@ -100,6 +101,8 @@ class FileRows final : public RowDatabase {
     if (row.offset == 0 && insert(row) && !row.complete()) {
       blob_ = open_blob(row.table, sqlite3_last_insert_rowid(db_.handle()), true);
     }
+    if (row.table == Table::views)  // any view without keys makes the entries unkeyed
+      EntryWriter(db_, ensure_type(row.type)).follow(row.id, KeyedView("{}"));
     if (!blob_) return;
     check(sqlite3_blob_write(blob_.get(), row.piece.data(), static_cast<int>(row.piece.size()),
                              static_cast<int>(row.offset)));
@@ -120,6 +123,7 @@ class FileRows final : public RowDatabase {
             {of, id});
       }
       db_.run(sql, {of, id});
+      if (table == Table::views) EntryWriter(db_, of).follow(id, KeyedView(""));
     }
   }
 

@@ -32,7 +32,7 @@ void create_schema(Connection& connection) {
 
 void upgrade_schema(Connection& connection) {
   Transaction transaction(connection, Transaction::Mode::write);
-  for (std::uint32_t version = schema_version(connection); version < kViewsVersion; ++version)
+  for (std::uint32_t version = schema_version(connection); version < kNewestVersion; ++version)
     connection.script(schema_sql(version + 1));
   transaction.commit();
 }
@@ -86,9 +86,9 @@ std::string prepare_file(Connection& connection, const DriverOptions& options) {
   if (connection.number("PRAGMA application_id") != kApplicationId) {
     refuse_file(options, "is not a shardbus database");
   }
-  check_schema_version(options.location, connection.number("PRAGMA user_version"), kViewsVersion);
+  check_schema_version(options.location, connection.number("PRAGMA user_version"), kNewestVersion);
   check_schema_version(options.location, connection.number("SELECT max(version) FROM meta"),
-                       kViewsVersion);
+                       kNewestVersion);
   if (!has_log && size_of_file(path) % connection.number("PRAGMA page_size") != 0) {
     refuse_file(options, "is truncated");
   }
@@ -99,7 +99,7 @@ std::string prepare_file(Connection& connection, const DriverOptions& options) {
   }
   if (!options.read_only) {
     check_pages(connection, options, size);
-    if (schema_version(connection) < kViewsVersion) upgrade_schema(connection);
+    if (schema_version(connection) < kNewestVersion) upgrade_schema(connection);
     start_writing(connection, options);
   }
   return identity;

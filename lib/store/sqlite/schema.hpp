@@ -5,8 +5,9 @@
 
 namespace shardbus::store::sqlite {
 
-// The newest version of the schema, which adds views.
+// The versions of the schema that add views and indexes.
 inline constexpr std::uint32_t kViewsVersion = 3;
+inline constexpr std::uint32_t kNewestVersion = 4;
 
 // The SQL that leads to a version from the one before. The build makes it of this folder's files.
 const char* schema_sql(std::uint32_t version);

@@ -204,12 +204,15 @@ void Tables::write_messages(const Fence& fence, const EntityWrite& write) {
 }
 
 void Tables::write_view(std::int64_t of, const std::string& id, const std::string& view) {
+  const KeyedView keyed(view);
+  const SqlValue json = sql_bytes(keyed.json());
   if (view.empty()) {
     db_.run("DELETE FROM view_rows WHERE type = ? AND id = ?", {of, id});
   } else if (db_.run("UPDATE view_rows SET document = ? WHERE type = ? AND id = ?",
-                     {view, of, id}) == 0) {
-    db_.run("INSERT INTO view_rows VALUES (?, ?, ?)", {of, id, view});
+                     {json, of, id}) == 0) {
+    db_.run("INSERT INTO view_rows VALUES (?, ?, ?)", {of, id, json});
   }
+  entries_.try_emplace(of, db_, of).first->second.follow(id, keyed);
 }
 
 StoredEntity Tables::load(const EntityKey& key, bool with_view, std::size_t& bytes) {

@@ -1,7 +1,7 @@
 // The rows of one cluster, within one transaction.
 #pragma once
 
-#include "store/sqlite/connection.hpp"
+#include "store/sqlite/file_indexes.hpp"
 
 namespace shardbus::store::sqlite {
 
@@ -41,6 +41,7 @@ class Tables {
   Transaction transaction_;
   std::int64_t now_ms_ = unix_now_ms();
   std::map<std::string, Type> types_;
+  std::map<std::int64_t, EntryWriter> entries_;  // by type
 };
 
 }  // namespace shardbus::store::sqlite
