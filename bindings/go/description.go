@@ -62,7 +62,7 @@ func (k *kind) descriptionBy(all *outlines) map[string]any {
 			"reply":      all.of(h.reply, usage{role: asResult, portable: k.defined})}
 	}
 	var events reflect.Type
-	if k.persistence == PersistEvents {
+	if k.persistence == PersistEvents || k.defined && k.events != nil {
 		events = k.events.declared
 	}
 	whole := map[string]any{"version": k.version, "defined": k.defined, "methods": methods,

@@ -38,7 +38,7 @@ def test_a_renamed_field_needs_a_new_version(check, defined):
     old = changed(defined=defined)
     done = check(old, changed(state=RENAMED, defined=defined))
     assert done.returncode == 5 and "wallet conflicts with its stored data" in done.stderr
-    assert "removes the state field `balance`; raise its version to 2" in done.stdout
+    assert "removes the state field `balance`; keep that declaration, or raise its" in done.stdout
     assert "OK" not in done.stdout
     assert check(old, changed(state=RENAMED, defined=defined, version=2)).returncode == 0
 

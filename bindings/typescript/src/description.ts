@@ -25,7 +25,7 @@ function stateOf({ codec, durable, defined, definition }: EntityType): Json {
 }
 
 function eventsOf({ codec, definition }: EntityType): Json {
-  const shape = definition.persistence === "events" ? describedShape(codec.eventRules) : "any";
+  const shape = definition.apply ? describedShape(codec.eventRules) : "any";
   return shape === "any" || codec.eventRules.form.kind === "variant" ? shape : ["union", shape];
 }
 

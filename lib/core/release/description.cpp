@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/hash.hpp"
+#include "core/release/view_fields.hpp"
 #include "wire/fields.hpp"
 
 namespace shardbus::release {
@@ -41,6 +42,12 @@ bool read_key(wire::Cursor& in, std::string_view key, Description& out) {
     out.upgrades = in.boolean();
   } else if (key == "view") {
     out.view = read_shape(in);
+  } else if (key == "indexes") {
+    for (std::uint32_t left = in.array(); left > 0 && in.ok(); --left) {
+      IndexFields fields;
+      wire::read_list(in, 64, fields, [&](std::string& name) { name = in.text(1024); });
+      out.indexes.insert(std::move(fields));
+    }
   } else if (key == "methods") {
     for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
       const std::string name(in.text(wire::kMethodBytesMax));
@@ -72,7 +79,12 @@ std::string packed_form(const Description& description, bool named) {
     out.str(key);
     return out;
   };
-  out.map(description.upgrades ? 8 : 9);
+  out.map((description.upgrades ? 8U : 9U) + (description.indexes.empty() ? 0U : 1U));
+  if (!description.indexes.empty()) entry("indexes").array(description.indexes.size());
+  for (const IndexFields& fields : description.indexes) {
+    out.array(fields.size());
+    for (const std::string& name : fields) out.str(name);
+  }
   if (!description.upgrades) entry("upgrades").boolean(false);
   entry("version").uint(description.version);
   entry("persistence").str(kPersistences.at(static_cast<std::size_t>(description.persistence)));
@@ -98,6 +110,7 @@ Result<DescriptionPtr> sealed(std::shared_ptr<Description> description) {
     linked = linked && link(method.parameters) && link(method.reply);
   if (!linked)
     return Status(Errc::invalid_argument, "a `ref` in the description names no enclosing record");
+  if (Status valid = check_indexes(*description); !valid) return valid;
   description->packed = packed_form(*description, true);
   if (description->packed.size() > Description::kBytesMax) {
     return Status(Errc::invalid_argument,
@@ -122,6 +135,8 @@ Result<DescriptionPtr> completed(const Behaviour& behaviour, std::string_view de
   if (!declared.empty()) {
     if (Status read = read_into(declared, *description); !read) return read;
   }
+  if (!description->indexes.empty() && !behaviour.view)
+    return Status(Errc::invalid_argument, "an index needs a view; turn on the option `view`");
   if (behaviour.version != 0) description->version = behaviour.version;
   description->persistence = behaviour.persistence;
   description->open = !behaviour.handlers;
@@ -147,7 +162,7 @@ Result<DescriptionPtr> description_of(const Behaviour& behaviour) {
   Result<DescriptionPtr> full = completed(behaviour, behaviour.description);
   Description partial;
   if (!full) (void)read_into(behaviour.description, partial);
-  if (full || partial.defined) return full;
+  if (full || partial.defined || !partial.indexes.empty()) return full;
   const Result<DescriptionPtr> plain = completed(behaviour, {});
   return plain ? *plain : DescriptionPtr();
 }

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
 #include "base/model/behaviour.hpp"
 #include "core/release/shape.hpp"
@@ -14,9 +15,12 @@ struct MethodDescription {
   std::vector<std::string> flags;  // sorted
 };
 
+using IndexFields = std::vector<std::string>;
+
 // It is shared and never changes, because its shapes point into each other.
 struct Description {
   static constexpr std::size_t kBytesMax = std::size_t{64} << 10;
+  static constexpr std::size_t kIndexesMax = 8, kIndexFieldsMax = 4;
 
   [[nodiscard]] bool has_method(std::string_view name) const {
     return open || methods.contains(name);
@@ -28,6 +32,7 @@ struct Description {
   bool open = false;     // it may have further methods
   bool upgrades = true;  // false if it is known to refuse the data of earlier versions
   Shape state, events, view;
+  std::set<IndexFields> indexes;  // of the view
   std::map<std::string, MethodDescription, std::less<>> methods;
   std::string packed;        // in the canonical form
   std::uint64_t digest = 0;  // 48 bits, and never 0

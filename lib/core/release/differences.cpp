@@ -4,6 +4,8 @@
 #include <array>
 #include <set>
 
+#include "core/release/view_fields.hpp"
+
 namespace shardbus::release {
 namespace {
 
@@ -39,14 +41,19 @@ bool contains(const Shape& wide, const Shape& narrow) {
 class ShapeComparison {
  public:
   // `stored`: both releases read the same stored data through these shapes.
-  ShapeComparison(std::vector<Difference>& found, Part part, std::string method, Persistence stored)
-      : found_(found), part_(part), method_(std::move(method)), stored_(stored) {}
+  // `exact`: kinds that share a form still differ, because not every text is a UUID or a time.
+  ShapeComparison(std::vector<Difference>& found, Part part, std::string method, Persistence stored,
+                  bool exact = false)
+      : found_(found), part_(part), method_(std::move(method)), stored_(stored), exact_(exact) {}
 
   void compare(const Shape& before, const Shape& after, const std::string& path, bool fixed) {
     const Members old = alternatives(before);
     const Members now = alternatives(after);
     if (std::ranges::any_of(old, is_any) || std::ranges::any_of(now, is_any)) {
       if (std::ranges::any_of(old, is_any) == std::ranges::any_of(now, is_any)) return;
+      // A description cannot tell the two apart, and either changes what queries give.
+      if (part_ == Part::view && path.empty() && is_any(&after))
+        return note(loss(), false, "removes the view, or no longer declares its type");
       return note(Outcome::none, false, "declares " + subject(path) + " as " + to_text(after));
     }
     fixed = fixed && old.size() == 1 && now.size() == 1 && is_record(old[0]);
@@ -109,9 +116,9 @@ class ShapeComparison {
 
   void compare_alike(const Shape& before, const Shape& after, const std::string& path, bool fixed) {
     if (before.kind != after.kind) {
-      note(
-          Outcome::none, false,
-          "declares " + subject(path) + " as " + to_text(after) + " instead of " + to_text(before));
+      note(exact_ ? loss() : Outcome::none, false,
+           "declares " + subject(path) + " as " + to_text(after) + " instead of " + to_text(before),
+           exact_ ? Difference::Change::retyped : Difference::Change::other);
     }
     if (is_record(&before)) return compare_fields(before, after, path, fixed);
     for (const std::string& value : before.values) {
@@ -201,6 +208,7 @@ class ShapeComparison {
   Part part_;
   std::string method_;
   Persistence stored_;
+  bool exact_;
   std::set<std::pair<const Shape*, const Shape*>> seen_;
 };
 
@@ -258,6 +266,11 @@ std::vector<Difference> differences(const Description& earlier, const Descriptio
   }
   if (earlier.persistence != later.persistence)
     found.push_back({Part::type, Outcome::none, false, "", "changes the persistence"});
+  if (earlier.persistence == Persistence::events && later.persistence == Persistence::state &&
+      later.defined && !is_any(&earlier.events) && is_any(&later.events)) {
+    found.push_back({Part::events, Outcome::conflict, false, "", "cannot apply the stored events",
+                     Difference::Change::unapplied});
+  }
   const bool shares = same_data && earlier.persistence != Persistence::none;
   const Persistence stored = shares ? later.persistence : Persistence::none;
   if (earlier.persistence == Persistence::none && later.persistence == Persistence::none) {
@@ -267,11 +280,21 @@ std::vector<Difference> differences(const Description& earlier, const Descriptio
       found.push_back(std::move(one));
     }
   } else {
-    ShapeComparison(found, Part::state, "", stored).compare(earlier.state, later.state, "", true);
+    ShapeComparison(found, Part::state, "", stored, later.defined)
+        .compare(earlier.state, later.state, "", true);
   }
-  ShapeComparison(found, Part::events, "", stored).compare(earlier.events, later.events, "", false);
+  ShapeComparison(found, Part::events, "", stored, later.defined)
+      .compare(earlier.events, later.events, "", false);
   ShapeComparison(found, Part::view, "", Persistence::none)
       .compare(earlier.view, later.view, "", false);
+  for (const IndexFields& fields : earlier.indexes) {
+    if (!later.indexes.contains(fields))
+      found.push_back({.part = Part::view, .text = "removes the index " + index_text(fields)});
+  }
+  for (const IndexFields& fields : later.indexes) {
+    if (!earlier.indexes.contains(fields))
+      found.push_back({.part = Part::view, .text = "adds the index " + index_text(fields)});
+  }
   compare_methods(earlier, later, found);
   return found;
 }

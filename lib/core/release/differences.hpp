@@ -17,7 +17,8 @@ struct Difference {
   };
 
   // `field`: one is added. `retyped`: a place keeps its name, and loses some of its values.
-  enum class Change : std::uint8_t { other, field, retyped };
+  // `unapplied`: the type has no `apply` any more.
+  enum class Change : std::uint8_t { other, field, retyped, unapplied };
 
   Part part = Part::type;
   Effect effect = Effect::none;

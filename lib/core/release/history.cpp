@@ -104,9 +104,11 @@ std::string History::conflict(const Description& candidate) const {
     const std::string text = first_conflict(found);
     if (text.empty()) continue;
     std::string why = "compared with release " + std::to_string(one->number) + ", it " + text;
+    if (std::ranges::count(found, Difference::Change::unapplied, &Difference::change) > 0)
+      return why + "; keep `apply` until all entities are written, and that release is retired";
     if (!same_version) return why + "; add one that converts the stored data";
-    why +=
-        "; raise its version to " + std::to_string(candidate.version + 1) + " and add an upgrade";
+    why += "; keep that declaration, or raise its version to " +
+           std::to_string(candidate.version + 1) + " and add an upgrade";
     if (!extends_one || one->retired) return why;
     return why + ", or give up that release with `shardbusctl releases retire`";
   }
@@ -191,8 +193,13 @@ void History::prune(const std::set<std::uint64_t>& running) {
     const auto idle = [&running](const Release& one) {
       return !running.contains(one.description->digest);
     };
-    auto found = std::find_if(releases_.begin(), old,
-                              [&](const Release& one) { return idle(one) && is_covered(one); });
+    // A retired one goes last, because dormant entities may still have fields of it to drop.
+    auto found = std::find_if(releases_.begin(), old, [&](const Release& one) {
+      return !one.retired && idle(one) && is_covered(one);
+    });
+    if (found == old)
+      found = std::find_if(releases_.begin(), old,
+                           [&](const Release& one) { return idle(one) && is_covered(one); });
     if (found == old) found = std::find_if(releases_.begin(), releases_.end() - 1, idle);
     releases_.erase(found == releases_.end() - 1 ? releases_.begin() : found);
   }

@@ -168,6 +168,24 @@ class Narrower {
   std::string lack_;
 };
 
+HiddenFields shown_before(std::string_view view, std::string_view former,
+                          const HiddenFields& hidden) {
+  HiddenFields shown;
+  if (form_of(view) != Form::map || form_of(former) != Form::map) return shown;
+  const std::vector<Entry> entries = entries_of(view);
+  for (const Entry& old : entries_of(former)) {
+    const auto is_named = [&old](const auto& field) { return field.first == old.name; };
+    const auto now = std::ranges::find(entries, old.name, &Entry::name);
+    if (now == entries.end()) {
+      if (std::ranges::any_of(hidden.own, is_named)) shown.own.emplace_back(old.name, old.value);
+    } else if (auto inner = std::ranges::find_if(hidden.inner, is_named);
+               inner != hidden.inner.end()) {
+      shown.inner.emplace_back(old.name, shown_before(now->value, old.value, inner->second));
+    }
+  }
+  return shown;
+}
+
 }  // namespace
 
 bool has_undeclared_fields(std::string_view value, const Shape& own) {
@@ -229,6 +247,12 @@ std::string restore(std::string_view state, const HiddenFields& hidden) {
     to.raw(fields[i].second);
   }
   return out;
+}
+
+std::string restore_in_view(std::string_view view, std::string_view former,
+                            const HiddenFields& hidden) {
+  if (!is_one_value(view)) return std::string(view);
+  return restore(view, shown_before(view, former, hidden));
 }
 
 std::string restore_in_patch(std::string_view patch, const HiddenFields& hidden) {

@@ -42,5 +42,9 @@ bool has_undeclared_fields(std::string_view value, const Shape& own);
 // Puts the fields back into a state, or into the state of a patch, that the host has written.
 std::string restore(std::string_view state, const HiddenFields& hidden);
 std::string restore_in_patch(std::string_view patch, const HiddenFields& hidden);
+// Gives the host's view those fields of the former view that are named like hidden ones. Any other
+// may depend on what the host has changed.
+std::string restore_in_view(std::string_view view, std::string_view former,
+                            const HiddenFields& hidden);
 
 }  // namespace shardbus::release

@@ -61,6 +61,7 @@ class _Describer:
         # Without snapshots, a declared state may still be stored in an entity's first write.
         has_state = (kind.durability.needs_save or not kind.durable
                      or isinstance(kind.state, DeclaredState))
+        applies = kind.has_events or (kind.defined and kind.durable and hasattr(kind.cls, "apply"))
         can_upgrade = hasattr(kind.cls, "upgrade_event" if kind.has_events else "upgrade_state")
         return {
             **({} if can_upgrade or not kind.defined or kind.version == 1
@@ -68,7 +69,7 @@ class _Describer:
             "version": kind.version, "persistence": kind.durability.persistence,
             "defined": kind.defined,
             "state": self._or_any(self._state) if has_state else ANY,
-            "events": self._or_any(self._events) if kind.has_events else ANY,
+            "events": self._or_any(self._events) if applies else ANY,
             "view": self._or_any(self._reply, "view") if kind.has_view else ANY,
             **({"indexes": kind.durability.indexes} if kind.durability.indexes else {}),
             "methods": {name: {"parameters": self._or_any(self._parameters, name),

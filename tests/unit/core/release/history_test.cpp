@@ -91,7 +91,8 @@ TEST(History, ARenamedFieldConflictsUntilTheVersionIsRaised) {
   const History history = history_of({with_fields(kBalance)});
   const std::string renamed = R"(["amount", "int", true])";
   EXPECT_EQ(history.conflict(*with_fields(renamed)),
-            "compared with release 1, it removes the state field `balance`; raise its version to 2 "
+            "compared with release 1, it removes the state field `balance`; keep that declaration, "
+            "or raise its version to 2 "
             "and add an upgrade");
   EXPECT_EQ(history.conflict(*with_fields(renamed, R"(, "version": 2)")), "");
 }
