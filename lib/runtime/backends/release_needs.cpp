@@ -21,6 +21,12 @@ const release::Release* latest_with(const TypeReleases& releases, std::string_vi
   return found == all.rend() ? nullptr : &*found;
 }
 
+bool was_given_up(const TypeReleases& releases, std::string_view method) {
+  return std::ranges::any_of(releases.history().releases(), [method](const release::Release& one) {
+    return one.retired && one.description->methods.contains(method);
+  });
+}
+
 std::map<std::uint64_t, release::Lack> lacks_in_data(const Work& work) {
   const EntityKind& kind = work.shard->kind;
   return kind.durable != nullptr ? kind.durable->lacks(work)
@@ -85,7 +91,7 @@ Missing ReleaseNeeds::missing_data(const Work& work, const Need& need, const Pro
 }
 
 // A caller does not wait for a release that has been replaced by a later one. A stored message may
-// have been written for it, and so waits until that release is retired.
+// have been written for it. For a defined type, that waits until the release is retired.
 std::optional<Missing> ReleaseNeeds::missing_for(const Work& work, const Letter& letter,
                                                  const Need& need, const Profile& host) {
   const TypeInfo& type = *work.shard->kind.info;
@@ -100,10 +106,13 @@ std::optional<Missing> ReleaseNeeds::missing_for(const Work& work, const Letter&
     missing.what = lack->what;
     missing.release = lack->release.number;
   }
-  if (releases.runs_one_with(need) || (lack && (lack->later || letter.traits.outbox)))
-    return missing;
+  const release::Release* const own = releases.history().find(host.release);
+  const bool is_kept = letter.traits.outbox && (own == nullptr || own->description->defined);
+  if (releases.runs_one_with(need) || (lack && (lack->later || is_kept))) return missing;
   if (!lacks_method) return std::nullopt;
-  if (letter.traits.outbox && latest_with(releases, message.method) != nullptr) return missing;
+  const bool is_live = latest_with(releases, message.method) != nullptr;
+  if (is_kept && is_live) return missing;
+  if (!is_live && was_given_up(releases, message.method)) return std::nullopt;
   return may_turn_up(type, letter, need.method) ? std::optional(missing) : std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 #include <limits>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,8 +50,9 @@ struct OutboxLane {
   // The rest of a round is sent again after a failure, so frequent ones need short rounds.
   std::uint32_t round_limit = kRoundMax;
   bool queued = false;
-  bool timed_out = false;            // its first message may still be running
-  std::uint64_t lacked_release = 0;  // the TypeReleases::generation in which its first message did
+  bool timed_out = false;             // its first message may still be running
+  std::uint64_t lacked_release = 0;   // the TypeReleases::generation in which its first message did
+  std::set<std::uint64_t> yielded{};  // the ticks that have let other messages pass
   // The rest is for stored tells; see QueueGate.
   bool unreadable = false;
   std::size_t payload_bytes = 0;

@@ -292,6 +292,7 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
     lane->timed_out = code == Errc::timeout;
     const bool lacks = !reply.ok() && reply.cause() == kCauseNoRelease;
     lane->lacked_release = lacks ? generation_of_receiver(*lane) : 0;
+    if (lacks && let_others_pass(lane)) return queue(lane);
   }
   if (reply.ok() || code == Errc::no_reply || code == Errc::reply_evicted) {
     lane->round_limit = std::min(lane->round_limit + 2, OutboxLane::kRoundMax);
@@ -314,6 +315,27 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
     }
   }
   queue(lane);
+}
+
+// A reminder that waits for an absent release goes to the back, so that it stops neither the other
+// reminders nor the entity's tells to itself. It gets a new operation id, so no earlier attempt may
+// still be running.
+bool Outbox::let_others_pass(const Lane& lane) {
+  const store::OutboxMessage& first = lane->messages.begin()->second;
+  const auto reminder = wire::parse_headers(first.headers).reminder;
+  constexpr std::uint32_t kTriesInFront = 12;  // the release of a later one may have returned
+  if (lane->failures >= kTriesInFront) lane->yielded.clear();
+  if (!reminder || first.sequence <= lane->last_in_doubt ||
+      lane->messages.size() == std::max<std::size_t>(lane->yielded.size(), 1))
+    return false;
+  store::OutboxMessage again{
+      0, first.type, first.id, first.method, wire::with_reminder({}, *reminder), first.payload};
+  again.headers = wire::with_tries(again.headers, tries_of(first));
+  remove(lane, first.sequence);
+  add(lane->sender, std::move(again));
+  lane->yielded.insert(lane->sender.mail->last_sequence);
+  lane->lacked_release = 0;
+  return true;
 }
 
 // From its second death, a message runs apart from others like it. So the later ones are its own.
@@ -392,6 +414,7 @@ void Outbox::remove(const Lane& lane, std::uint64_t sequence) {
     if (const auto reminder = wire::parse_headers(message.headers).reminder)
       mail.ticks.erase(std::string(*reminder));
   }
+  lane->yielded.erase(sequence);
   lane->failures = lane->timeouts = 0;
   if (lane->messages.empty()) mail.lanes.erase({message.type, message.id});
 }
