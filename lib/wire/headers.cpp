@@ -82,6 +82,7 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.interrupted = value.bytes(kHeadersBytesMax);
     } else if (key == "$json") {
       out.json = true;
+      out.wide_integer = bytes == "\xa4wide";
     } else if (key == "$unset") {
       out.unset = bytes;
     } else if (key == "$undeclared") {

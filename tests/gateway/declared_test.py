@@ -37,6 +37,11 @@ def test_json_of_another_type_is_refused(node, field, given):
     assert response.status == 400 and field in response.json["detail"]
 
 
+def test_an_undefined_type_never_gets_a_large_integer_as_a_float(node):
+    response = node.post("echo/a/echo", "100000000000000000000")
+    assert response.status == 400 and "64-bit" in response.json["detail"]
+
+
 def test_a_stored_tell_is_read_alike(node):
     assert node.post("kinds/stored/put", '{"text": "", "count": 3.0}',
                      {"Prefer": "stored"}).status == 202

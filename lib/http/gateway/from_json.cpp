@@ -41,10 +41,11 @@ class BodyPacker : public detail::JsonPacker {
 
   bool number_float(double value, const std::string& text) {
     const bool whole = text.find_first_not_of("-0123456789") == std::string::npos;
-    if (whole && !keeps_digits(value, text, true))
+    if (whole && (wide == nullptr || !keeps_digits(value, text, true)))
       return refuse(excerpt(text) + " fits no 64-bit integer; send it as a string");
     if (!keeps_digits(value, text, false))
       return refuse(excerpt(text) + " would be rounded as a double; send it as a string");
+    if (whole) *wide = true;
     return real(value);
   }
   bool start_array(std::size_t /*unknown*/) {
@@ -70,6 +71,7 @@ class BodyPacker : public detail::JsonPacker {
   }
 
   std::string problem;
+  bool* wide = nullptr;
 
  private:
   bool refuse(std::string why) {
@@ -80,13 +82,14 @@ class BodyPacker : public detail::JsonPacker {
 
 }  // namespace
 
-Result<std::string> from_json(std::string_view text) {
+Result<std::string> from_json(std::string_view text, bool* wide) {
   if (text.empty()) return std::string("\xc0");
   // The parser would take it for the end.
   if (text.find('\0') != std::string_view::npos)
     return Status(Errc::invalid_argument, "not JSON: it has a zero byte; send uncompressed UTF-8");
   // The hint is small, because a long text may be mostly white space.
   BodyPacker packer(detail::JsonObjects::forms, std::min<std::size_t>(text.size() / 2, 512));
+  packer.wide = wide;
   if (!nlohmann::json::sax_parse(text, &packer))
     return Status(Errc::invalid_argument, packer.problem);
   return packer.take();

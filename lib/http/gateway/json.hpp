@@ -11,7 +11,9 @@ namespace shardbus::http {
 
 // Builds no tree, so its memory is in proportion to the text. An empty text is nil.
 // Errors: invalid_argument, also for a repeated key and a number that would be rounded.
-Result<std::string> from_json(std::string_view text);
+// JavaScript prints the double 1e20 as an integer. With `wide`, such an integer beyond 64 bits is
+// read as that double, and sets it.
+Result<std::string> from_json(std::string_view text, bool* wide = nullptr);
 [[nodiscard]] bool is_json(std::string_view text);
 
 // Errors: decode_failed.

@@ -24,7 +24,8 @@ Status add_condition(Packed& out, std::string_view text) {
     out.add(value);
     return {};
   }
-  const Result<std::string> packed = from_json(value);
+  bool wide = false;  // it compares by its digits all the same
+  const Result<std::string> packed = from_json(value, &wide);
   if (!packed) return bad_parameter("where", text, packed.error().text());
   out.bytes += *packed;
   return {};

@@ -45,7 +45,7 @@ Result<std::string> operation_of(const Exchange& exchange, const std::string& cl
   return "http:" + sha256(client + " " + std::string(key)).substr(0, 32);
 }
 
-std::string message_headers(const Exchange& exchange, std::string_view payload,
+std::string message_headers(const Exchange& exchange, std::string_view payload, bool wide,
                             const std::string& operation) {
   Packed map{"\x80"};
   const auto add = [&map](std::string_view name, const auto& value) {
@@ -53,7 +53,7 @@ std::string message_headers(const Exchange& exchange, std::string_view payload,
     ++map.bytes[0];
   };
   if (is_get(exchange)) add("$read", true);
-  if (payload != pack_nothing()) add("$json", true);
+  if (payload != pack_nothing()) wide ? add("$json", "wide") : add("$json", true);
   if (!operation.empty()) add("op", operation);
   for (const std::string_view name : {"traceparent", "tracestate"}) {
     const std::string_view value = exchange.header(name).value_or("");
@@ -165,12 +165,14 @@ void Routes::call(Exchange& exchange) const {
 
 void Routes::get(Exchange& exchange, Caller caller, bool stream) const {
   const auto& parameters = exchange.target().parameters;
-  const auto payload = from_json(parameters.empty() ? "" : parameters.begin()->second);
+  bool wide = false;
+  const auto payload =
+      from_json(parameters.empty() ? "" : parameters.begin()->second, stream ? nullptr : &wide);
   if (!payload) return bad_request(exchange, "payload: " + payload.error().text());
   if (stream)
     return streams.open(server, exchange, std::move(caller), via,
                         addressed(exchange, *payload, {}));
-  ask(exchange, addressed(exchange, *payload, message_headers(exchange, *payload, "")),
+  ask(exchange, addressed(exchange, *payload, message_headers(exchange, *payload, wide, "")),
       as_json<to_json>);
 }
 
@@ -180,14 +182,16 @@ void Routes::post(Exchange& exchange, const std::string& client, std::string_vie
   if (!json) return exchange.respond(problem(json.error()));
   if (!unpacked.empty() && !exchange.reserve(unpacked.size()))
     return exchange.respond(problem(Refusal::request_memory, options));
-  const Result<std::string> payload = from_json(*json);
+  const bool stores = prefers(exchange, "stored"), tells = prefers(exchange, "respond-async");
+  bool wide = false;  // the node may refuse that, and only the caller of an ask would hear of it
+  const Result<std::string> payload = from_json(*json, stores || tells ? nullptr : &wide);
   if (!payload) return bad_request(exchange, payload.error().text());
   const Result<std::string> operation = operation_of(exchange, client);
   if (!operation) return bad_request(exchange, operation.error().text());
-  const std::string headers = message_headers(exchange, *payload, *operation);
+  const std::string headers = message_headers(exchange, *payload, wide, *operation);
   const Outgoing message = addressed(exchange, *payload, headers);
-  if (prefers(exchange, "stored")) return enqueue(exchange, message);
-  if (!prefers(exchange, "respond-async")) return ask(exchange, message, as_json<to_json>);
+  if (stores) return enqueue(exchange, message);
+  if (!tells) return ask(exchange, message, as_json<to_json>);
   if (const Status told = via->tell(message); !told) return fail(exchange, told);
   exchange.respond(accepted_as("respond-async"));
 }

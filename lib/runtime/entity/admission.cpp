@@ -25,6 +25,25 @@ bool waits_for_reader(Work& work, const AskTable& asks) {
   return first != nullptr && asks.is_behind(first->kept.asker(), first->client());
 }
 
+// Why the headers `$json` and `$unset` cannot be honoured; null if they can.
+[[gnu::cold]] const char* unadaptable(const EntityKind& kind, const wire::Message& message) {
+  const wire::Headers headers = wire::parse_headers(message.headers);
+  const bool lacks_list = headers.unset == "\xc3";
+  if (!lacks_list && !headers.wide_integer) return nullptr;
+  const release::Description* latest = nullptr;
+  for (const release::Release& one : kind.info->releases->history().releases()) {
+    if (!one.retired) latest = one.description.get();
+  }
+  const bool defined = latest != nullptr && latest->defined;
+  if (lacks_list && defined) {
+    return "the message has more unset fields than its caller can list; import the type's class "
+           "there, or send fewer items";
+  }
+  if (headers.wide_integer && !defined)
+    return "a number fits no 64-bit integer; send it as a string, or with an exponent";
+  return nullptr;
+}
+
 }  // namespace
 
 // Handles plain messages for inline entities, which most are, and leaves the rest to deliver_any.
@@ -191,6 +210,10 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
   if (!traits.has_operation && wire::parse_headers(message.headers).bad_operation) {
     refuse(shard, message, Errc::invalid_argument,
            "the operation id must be a string of 1 to 64 bytes");
+    return false;
+  }
+  if (const char* const why = traits.adaptable ? unadaptable(shard.kind, message) : nullptr) {
+    refuse(shard, message, Errc::invalid_argument, why);
     return false;
   }
   return !cycles_.take_probe(shard, message) &&

@@ -327,3 +327,22 @@ def test_describe_names_a_source_that_it_cannot_use(tmp_path):
     for source, code, text in (("absent.py", 2, "neither a file"), ("empty", 1, "no entities")):
         done = describe(tmp_path, source)
         assert (done.returncode, done.stdout) == (code, "") and text in done.stderr
+
+
+@pytest.mark.parametrize("kind, is_shown", [(ValueError, True), (ConnectionError, False)])
+def test_a_caller_sees_only_the_verdict_of_a_parameters_constructor(kind, is_shown):
+    @dataclass
+    class Coupon:
+        code: str
+
+        def __post_init__(self):
+            raise kind("its text")
+
+    @shardbus.define("till", shards=1, persistence="none")
+    class Till:
+        def redeem(self, coupon: Coupon):
+            return coupon.code
+
+    with Cluster([Till]) as cluster, pytest.raises(shardbus.DecodeFailed) as caught:
+        cluster.entity("till", "a").ask("redeem", {"coupon": {"code": "x"}})
+    assert ("its text" in str(caught.value)) == is_shown

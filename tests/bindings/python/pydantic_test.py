@@ -170,6 +170,8 @@ def test_an_unset_field_arrives_unset_from_a_caller_without_the_class():
         many = [sent] * 500 + [{"name": "Ann"}, Patch().model_dump()] + [sent] * 500
         cluster.entity("many", "a").ask("update", [Patch(**one) for one in many])
         assert seen[6:] == many
+        with pytest.raises(shardbus.InvalidArgument, match="import the type's class"):
+            cluster.entity("many", "a").ask("update", [Patch(**sent), Patch(name="Ann")] * 500)
 
 
 def test_an_unset_field_is_sent_if_the_receiver_could_not_make_its_value():

@@ -35,10 +35,11 @@ class Wrapped(NamedTuple):
     """A payload that goes out with the unset fields of the message inside it."""
 
     value: object
-    unset: dict[Any, Any] | None
+    unset: dict[Any, Any] | bool | None
 
 
-def pack_message(type_name: str, method: str, value: Any) -> tuple[bytes, dict[Any, Any] | None]:
+def pack_message(type_name: str, method: str,
+                 value: Any) -> tuple[bytes, dict[Any, Any] | bool | None]:
     """Returns the payload, and the value of the header `$unset` or None."""
     if type(value) is Wrapped:
         return packing.pack(value.value), value.unset

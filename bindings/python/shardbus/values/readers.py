@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterable
 from decimal import Decimal
 from typing import Any, NamedTuple
 
+from ..errors import Refusal, ShardbusError
 from .map import Omitted
 from .packing import UNNAMED
 from .records import CLASS_KEY, Record
@@ -46,8 +47,12 @@ def unchanged(value: Any) -> Any:
 def _construct(make: Callable[..., Any], *arguments: Any) -> Any:
     try:
         return make(*arguments)
-    except Exception as error:
+    except (ValueError, TypeError, ArithmeticError, AssertionError, ShardbusError,
+            Refusal) as error:
         raise Mismatch(f": {error}") from error
+    except Exception as error:  # no verdict on the value, and its text may hold a secret
+        LOG.warning("a constructor failed while a value was decoded", exc_info=True)
+        raise Mismatch(f": {type(error).__name__}; see the log of the receiver") from error
 
 
 def _each(read: Reader, items: Iterable[Any], keys: Iterable[Any]) -> Iterable[Any]:

@@ -13,8 +13,11 @@ from . import packing
 _MAX_BYTES = 2048  # leaves room for the other headers beside the largest payload
 
 
-def pack_with_unset(value: object) -> tuple[bytes, dict[Any, Any] | None]:
-    """Returns what `packing.pack` does, and the fields in it that only have their defaults."""
+def pack_with_unset(value: object) -> tuple[bytes, dict[Any, Any] | bool | None]:
+    """Returns what `packing.pack` does, and the fields in it that only have their defaults.
+
+    True stands for too many of them. The node refuses such a message to a defined type.
+    """
     try:
         return packing.pack_old_kinds(value), None
     except packing.NewKind:
@@ -22,7 +25,7 @@ def pack_with_unset(value: object) -> tuple[bytes, dict[Any, Any] | None]:
     if "pydantic" not in sys.modules or (given := packing.PARTIAL.pack(value)) == whole:
         return whole, None
     tree = _difference(packing.unpack(whole), packing.unpack(given))
-    return whole, tree if tree and len(msgpack.packb(tree)) <= _MAX_BYTES else None
+    return whole, len(msgpack.packb(tree)) > _MAX_BYTES or tree or None
 
 
 def _difference(whole: Any, given: Any) -> dict[Any, Any]:
