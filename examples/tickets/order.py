@@ -66,7 +66,8 @@ class OrderState:
 
 
 # `max_concurrency` holds on each broker, and protects the payment service.
-@shardbus.define("order", shards=32, view=True, slow_handler=None, max_concurrency=64)
+@shardbus.define("order", shards=32, view=True, indexes=[("status", "total")],
+                 slow_handler=None, max_concurrency=64)
 class Order:
     state: OrderState
 

@@ -32,7 +32,8 @@ struct Presets {
 };
 SHARDBUS_EXPORT TypeOptions with_presets(TypeOptions options, Presets presets);
 // Marks the type as a defined one, or sets its refusal if its options contradict its definition.
-SHARDBUS_EXPORT EntityType as_defined(EntityType type, Presets presets);
+SHARDBUS_EXPORT EntityType as_defined(EntityType type, Presets presets,
+                                      const DefinedIndexes& indexes);
 
 // The type of what T stores as its state, or void.
 template <class T>
@@ -78,7 +79,7 @@ EntityType make_defined(TypeOptions options, Factory factory, std::index_sequenc
     return as_defined(
         entity_type<T>(std::string(T::kDefinition.name), with_presets(std::move(options), kPresets),
                        std::move(factory), bind_defined<T, Index>()...),
-        kPresets);
+        kPresets, T::kDefinition.indexes);
   } else {
     return {};
   }

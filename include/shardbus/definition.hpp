@@ -2,6 +2,8 @@
 // Include define.hpp instead of this file.
 #pragma once
 
+#include <array>
+#include <concepts>
 #include <cstdint>
 #include <string_view>
 #include <tuple>
@@ -52,19 +54,47 @@ constexpr DefinedMethod<M, R> method(std::string_view name) {
   return {name};
 }
 
+namespace detail {
+
+// It has room for one too many, so that the node can refuse that with its own message.
+struct DefinedIndexes {
+  struct Fields {
+    std::array<std::string_view, 4> names{};
+    std::size_t count = 0;
+  };
+  std::array<Fields, 9> all{};
+  std::size_t count = 0;
+};
+
+}  // namespace detail
+
 // Made by `define`. Threads: a plain value.
 template <class... Methods>
 struct Definition {
   // Nothing is stored. The state moves with its shard, and the entities never leave memory unless
   // the options give them an idle_timeout.
-  [[nodiscard]] constexpr Definition in_memory() const { return {name, methods, false, false}; }
+  [[nodiscard]] constexpr Definition in_memory() const {
+    return {name, methods, false, false, indexes};
+  }
   // The entities stay in memory when they are idle, as those with long timers must.
-  [[nodiscard]] constexpr Definition never_idle() const { return {name, methods, durable, false}; }
+  [[nodiscard]] constexpr Definition never_idle() const {
+    return {name, methods, durable, false, indexes};
+  }
+  // Adds an index on these fields of the view, which needs TypeOptions::view. A type may have 8.
+  template <std::convertible_to<std::string_view>... Fields>
+  [[nodiscard]] constexpr Definition index(Fields... fields) const {
+    static_assert(sizeof...(Fields) >= 1 && sizeof...(Fields) <= 4, "an index has 1 to 4 fields");
+    Definition more = *this;
+    if (indexes.count < indexes.all.size())
+      more.indexes.all.at(more.indexes.count++) = {{fields...}, sizeof...(Fields)};
+    return more;
+  }
 
   std::string_view name;  // 1..64 bytes
   std::tuple<Methods...> methods;
   bool durable = true;
   bool idles = true;
+  detail::DefinedIndexes indexes{};
 };
 
 // Declares the entity type `name`. Store the result in a `static constexpr auto kDefinition` of the

@@ -45,6 +45,7 @@ struct TypeOutline {
   std::vector<MethodOutline> methods{};                       // as DescribedFactory::methods
   bool state_is_member = false;  // so the entity's constructor gives the fields their defaults
   bool defined = false;
+  std::vector<std::vector<std::string>> indexes{};
 };
 
 // It is stored in EntityType::create, because programs that were linked with an earlier release

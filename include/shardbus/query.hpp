@@ -137,6 +137,9 @@ struct ConditionText {
 };
 // Errors: invalid_argument, whose text is only the remedy.
 SHARDBUS_EXPORT Result<ConditionText> split_condition(std::string_view text);
+// That of the `$node` method `query` (lib/wire/VIEWS.md).
+SHARDBUS_EXPORT std::string query_payload(const std::string& type, const ViewQuery& query,
+                                          bool explain = false);
 
 }  // namespace detail
 }  // namespace shardbus

@@ -73,6 +73,7 @@ Result<ConditionText> split_condition(std::string_view text) {
   std::optional<ConditionText> found = split_at_word(text);
   if (!found) found = split_at_sign(text);
   if (found) found->field = without_spaces(found->field);
+  if (found && found->value == "-0") found->value = "-0.0";  // as an integer it would equal "0"
   if (found && !found->field.empty()) return *found;
   return Status(Errc::invalid_argument,
                 "write FIELD=VALUE, or compare with != < <= > >= in contains starts_with");

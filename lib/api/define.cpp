@@ -1,6 +1,8 @@
 // The presets of a defined type.
 #include "shardbus/define.hpp"
 
+#include <span>
+
 namespace shardbus::detail {
 
 TypeOptions with_presets(TypeOptions options, Presets presets) {
@@ -13,8 +15,11 @@ TypeOptions with_presets(TypeOptions options, Presets presets) {
   return options;
 }
 
-EntityType as_defined(EntityType type, Presets presets) {
-  type.create.target<DescribedFactory>()->outline.defined = true;
+EntityType as_defined(EntityType type, Presets presets, const DefinedIndexes& indexes) {
+  TypeOutline& outline = type.create.target<DescribedFactory>()->outline;
+  outline.defined = true;
+  for (const auto& [names, count] : std::span(indexes.all).first(indexes.count))
+    outline.indexes.emplace_back(names.begin(), names.begin() + count);
   if (presets.persistence == Persistence::none && type.options.persistence != Persistence::none) {
     type.refusal = {Errc::invalid_argument,
                     "its definition is `in_memory`, but TypeOptions::persistence is set; remove "

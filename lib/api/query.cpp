@@ -5,12 +5,15 @@
 #include "wire/fields.hpp"
 
 namespace shardbus {
-namespace {
 
-std::string query_payload(const std::string& type, const ViewQuery& query) {
+std::string detail::query_payload(const std::string& type, const ViewQuery& query, bool explain) {
   std::string payload;
   wire::Writer out(payload);
-  out.map(6);
+  out.map(explain ? 7 : 6);
+  if (explain) {
+    out.str("explain");
+    out.boolean(true);
+  }
   out.str("type");
   out.str(type);
   out.str("where");
@@ -31,6 +34,8 @@ std::string query_payload(const std::string& type, const ViewQuery& query) {
   query.after.empty() ? out.nil() : out.bin(query.after);
   return payload;
 }
+
+namespace {
 
 Result<ViewPage> read_view_page(std::string_view reply) {
   ViewPage page;
@@ -58,8 +63,8 @@ Result<ViewPage> read_view_page(std::string_view reply) {
 
 Result<ViewPage> ViewRows::next_page() {
   if (ended_) return ViewPage{};
-  const auto reply =
-      via_->ask_and_wait({"$node", "", "query", query_payload(type_, query_)}, query_.timeout);
+  const auto reply = via_->ask_and_wait(
+      {"$node", "", "query", detail::query_payload(type_, query_)}, query_.timeout);
   if (!reply && reply.error().code() == Errc::no_such_method)
     return Status(Errc::version_mismatch, "the node has no queries; upgrade it");
   if (!reply) return reply.error();

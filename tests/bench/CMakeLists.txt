@@ -56,6 +56,8 @@ if(TARGET shardbus_tools)
   shardbus_python_test(bench wallet SCRIPT wallet/wallet_test.py FULL NEEDS shardbusd shardbusctl)
   shardbus_command_test(bench watches COMMAND ${SHARDBUS_PYTHON} watches.py --watchers 200
                         --changes 20 NEEDS shardbusd shardbusctl FULL)
+  shardbus_command_test(bench indexes COMMAND ${SHARDBUS_PYTHON} indexes.py --views 5000
+                        --rounds 20 NEEDS shardbusd shardbusctl FULL)
   shardbus_python_test(bench large_state SCRIPT large_state_test.py FULL
                        NEEDS shardbusd shardbusctl)
   shardbus_python_test(bench wallet_languages SCRIPT wallet/run_test.py FULL

@@ -1,4 +1,4 @@
-// What a view costs a write, and how paging grows with the number of views.
+// What a view and an index cost a write, and how paging grows with the number of views.
 //
 //   tests/support/postgres.py bench_views WRITES VIEWS...
 //
@@ -11,7 +11,7 @@
 #include <fstream>
 #include <semaphore>
 #include <set>
-#include <shardbus/shardbus.hpp>
+#include <shardbus/define.hpp>
 
 namespace {
 
@@ -25,10 +25,27 @@ struct Balance {
   MSGPACK_DEFINE_MAP(cents, currency)
 };
 
+struct Plan {
+  std::optional<std::vector<std::string>> index;
+  MSGPACK_DEFINE_MAP(index)
+};
+
 struct Wallet {
   Balance state;
   std::int64_t handle(const std::int64_t& cents) { return state.cents += cents; }
   [[nodiscard]] Balance view() const { return state; }
+};
+
+// Each write changes `cents`, and none changes `currency`.
+constexpr auto kAdd = method<std::int64_t, std::int64_t>("add");
+struct Unindexed : Wallet {
+  static constexpr auto kDefinition = define("unindexed", kAdd);
+};
+struct ByCurrency : Wallet {
+  static constexpr auto kDefinition = define("same_key", kAdd).index("currency");
+};
+struct ByCents : Wallet {
+  static constexpr auto kDefinition = define("changed_key", kAdd).index("currency", "cents");
 };
 
 double seconds_since(Clock::time_point start) {
@@ -66,17 +83,30 @@ double write_rate(const Node& node, const char* type, long writes, long entities
   return static_cast<double>(writes) / seconds_since(began);
 }
 
-void compare_writes(const Node& node, long writes, int in_flight) {
+void compare_writes(const Node& node, const char* base, const char* other, long writes,
+                    int in_flight) {
   std::vector<std::pair<double, double>> rounds;
-  for (const char* type : {"plain", "viewed"}) write_rate(node, type, 1000, 1000, 1000);
+  for (const char* type : {base, other}) write_rate(node, type, 1000, 1000, 1000);
   for (int round = 0; round < 5; ++round) {
-    const double plain = write_rate(node, "plain", writes, 1000, in_flight);
-    rounds.emplace_back(write_rate(node, "viewed", writes, 1000, in_flight) / plain, plain);
+    const double plain = write_rate(node, base, writes, 1000, in_flight);
+    rounds.emplace_back(write_rate(node, other, writes, 1000, in_flight) / plain, plain);
   }
   std::ranges::sort(rounds);
   const auto [ratio, plain] = rounds[2];
-  std::printf("  %4d in flight: %.0f writes/s, with a view %.0f: %.2f (%.2f to %.2f)\n", in_flight,
-              plain, plain * ratio, ratio, rounds.front().first, rounds.back().first);
+  std::printf("  %4d in flight: %s %.0f writes/s, %s %.0f: %.2f (%.2f to %.2f)\n", in_flight, base,
+              plain, other, plain * ratio, ratio, rounds.front().first, rounds.back().first);
+}
+
+void await_index(const Node& node, const char* type) {
+  const std::string query = detail::query_payload(type, {{{"currency", "=", "none"}}}, true);
+  const auto began = Clock::now();
+  do {
+    if (Clock::now() - began > kPatience) throw std::runtime_error("an index was not built");
+    write_rate(node, type, 1, 1, 1);
+  } while (!unpack<Plan>(
+                node.messenger()->ask_and_wait({"$node", "", "query", query}, kPatience).value())
+                .value()
+                .index);
 }
 
 long peak_mib() {
@@ -111,9 +141,17 @@ bool in_new_process(const std::function<void()>& work) {
 bool measure(const std::string& url, long writes, const std::set<long>& sizes) {
   std::printf("%s\n", url.substr(0, url.find(':')).c_str());
   bool good = in_new_process([&] {
-    const Node node = start(url, {"plain", "viewed"});
-    compare_writes(node, 1 + writes / 100, 1);
-    compare_writes(node, writes, 1000);
+    Node node = start(url, {"plain", "viewed"});
+    node.host<Unindexed>({.view = true}).check();
+    node.host<ByCurrency>({.view = true}).check();
+    node.host<ByCents>({.view = true}).check();
+    for (const char* type : {"same_key", "changed_key"}) await_index(node, type);
+    for (const auto& [base, other] :
+         {std::pair("plain", "viewed"), std::pair("unindexed", "same_key"),
+          std::pair("unindexed", "changed_key")}) {
+      compare_writes(node, base, other, 1 + writes / 100, 1);
+      compare_writes(node, base, other, writes, 1000);
+    }
   });
   for (const long views : sizes) {
     good &= in_new_process([&] { write_rate(start(url, {"paged"}), "paged", views, views, 1000); });

@@ -141,6 +141,8 @@ def roll_back(service, meters, release):
         expected.add(("site", "`Credited` of the stored events", 2))
     wait_until(lambda: len(service.waiting()) >= len(expected), "the stored messages wait")
     assert service.waiting() == expected
+    wait_until(lambda: all(what in service.ctl("status").stdout for _, what, _ in expected),
+               "`status` names what waits")
     meters.carry_on()
 
 

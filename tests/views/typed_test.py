@@ -38,6 +38,7 @@ class Order:
     members: list[str] = dataclasses.field(default_factory=list)
     sizes: dict[int, int] = dataclasses.field(default_factory=dict)
     hosts: dict[str, int] = dataclasses.field(default_factory=dict)
+    seen: dict[UUID, int] = dataclasses.field(default_factory=dict)
 
 
 def order_type(declare=shardbus.define):
@@ -84,6 +85,14 @@ def test_text_is_compared_as_text_and_a_date_as_a_time(cluster):
     assert ids(node, ("day", "<", datetime(2030, 5, 1, 12, tzinfo=UTC))) == ["e0"]
     assert node.ctl_json("query", "doc", "--where", "owner starts_with 10", "--where",
                          'owner in ["1000", 9000]')["rows"][0]["id"] == "e1"
+
+
+def test_the_spelling_of_a_condition_never_changes_its_rows(cluster):
+    node, key = host(cluster, "memory"), UUID(int=0xAB << 120)
+    store(node, e=Order("0", key=key, seen={key: 1}))
+    assert ids(node, ("seen", "contains", str(key).upper()), ("key", "starts_with", "AB")) == ["e"]
+    for condition in ("owner=-0", "owner>=a && owner<b"):
+        assert "quote" in node.ctl("query", "doc", "--where", condition).stderr
 
 
 def test_a_mistake_is_an_error_and_never_an_empty_result(cluster):

@@ -78,6 +78,8 @@ def test_an_added_field_survives_a_rollback_and_a_restart(deploy, style, persist
     site.replace(old, "next")
     assert site.read("total") == {3}
     assert site.read("payments") == {3 if persistence == "events" else 1}
+    if persistence == "state":
+        assert len(list(site.nodes.client.query("purse", {"payments": 1}))) == len(PURSES)
 
 
 @cases(("three-memory", "define"), shape=sorted(set(SHAPES) - set(DURABLE)), style=STYLES)
@@ -238,3 +240,39 @@ def test_a_renamed_field_is_noticed_when_its_host_attaches(deploy, style):
     else:
         wait_until(lambda: "release.conflict" in site.nodes.log())
     assert "recovery_failed" not in site.nodes.log()
+
+
+@pytest.mark.parametrize("shape", ["one-durable"])
+@pytest.mark.parametrize("before, release, text", [
+    ("state", "retyped", "`total` as duration instead of int"),
+    ("events", "first", "keep `apply`")])
+def test_a_host_that_would_misread_the_stored_data_is_refused(deploy, before, release, text):
+    site = Site(deploy(), "define", before)
+    stop(site.join("first"))
+    site.nodes.first.restart()
+    refused = Site(site.nodes, "define").launch(release)
+    assert refused.wait() != 0 and text in refused.log()
+
+
+@cases(("one-durable", "define"), shape=DURABLE, style=STYLES)
+def test_reminders_for_an_absent_release_hold_up_no_others(deploy, style):
+    site = Site(deploy(), style)
+    old = rolled_back(site)
+    site.each("schedule", {"payloads": [{"amount": 10, "reason": "new"}, {"amount": 1}] * 2})
+    wait_until(lambda: site.read("total") == {3}, "the other reminders have fired")
+    site.replace(old, "next")
+    site.nodes.wait_outboxes_empty()
+    assert site.read("total") == {23} and not site.nodes.dead_letters()
+
+
+@cases(("one-durable", "define"), shape=("one-durable",), style=STYLES)
+def test_a_stored_tell_for_a_removed_method_ends_as_a_dead_letter(deploy, style):
+    site = Site(deploy(), style)
+    stop(site.join("first"))
+    site.purse("a").enqueue("visit")
+    site.nodes.first.restart()
+    site.join("reduced")
+    wait_until(site.needs)
+    if style == "define":
+        site.nodes.admin("retire_release", {"type": "purse", "release": "1"})
+    wait_until(site.nodes.dead_letters, "it is given up", 45 if style == "define" else 120)

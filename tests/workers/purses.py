@@ -1,6 +1,7 @@
 """One release of a purse: purses.py ADDRESS SHARDS RELEASE host|define PERSISTENCE."""
 
 import dataclasses
+import datetime
 import logging
 import os
 import pathlib
@@ -22,6 +23,8 @@ class Line:
 class State:
     if RELEASE == "renamed":
         balance: int = 0
+    elif RELEASE == "retyped":
+        total: datetime.timedelta = datetime.timedelta()
     else:
         total: int = 0
     lines: list[Line] = dataclasses.field(default_factory=list)
@@ -53,6 +56,13 @@ class Purse:
 
     def remind(self, payload: dict):
         self.ctx.set_reminder("later", 0.01, "add", payload)
+
+    def schedule(self, payloads: list[dict]):
+        for place, payload in enumerate(payloads):
+            self.ctx.set_reminder(str(place), 0.01 * (place + 1), "add", payload)
+
+    def view(self) -> State:
+        return self.state
 
     def visit(self):
         return self.add(1)
@@ -95,7 +105,11 @@ def main():
     events = PERSISTENCE == "events"
     base = Next if RELEASE == "next" else Purse
     purse = type("Purse", (Sourced, base) if events else (base,), {})
-    options = {"snapshot_every": 1, "keep_events": 0} if events else {}
+    if RELEASE == "reduced":
+        del Purse.visit
+    options = {"view": PERSISTENCE == "state"}
+    if events:
+        options.update(snapshot_every=1, keep_events=0)
     declare = getattr(shardbus, STYLE)("purse", int(SHARDS), persistence=PERSISTENCE, **options)
     shardbus.Worker(ADDRESS, [declare(purse)]).run(60, stop_timeout=30)
 

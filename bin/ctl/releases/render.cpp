@@ -123,6 +123,8 @@ std::string render_description(const Json& release) {
   text += "defined      " + cell(release.at("defined")) + "\n";
   text += "state        " + cell(release.at("state")) + "\n";
   if (release.at("view") != "any") text += "view         " + cell(release.at("view")) + "\n";
+  for (const Json& fields : description.value("indexes", Json::array()))
+    text += "index        " + cell(fields) + "\n";
   if (description.at("persistence") == "events" || description.at("events") != "any") {
     text += "\nevents:\n";
     for (const Json& event : release.at("events")) text += "  " + cell(event) + "\n";

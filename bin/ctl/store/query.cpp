@@ -14,6 +14,7 @@ struct QueryArguments {
   std::vector<std::string> where;
   shardbus::ViewQuery query;
   std::uint64_t limit = UINT64_MAX;
+  bool explain = false;
 };
 
 shardbus::ViewCondition parse_view_condition(const std::string& text) {
@@ -26,10 +27,34 @@ shardbus::ViewCondition parse_view_condition(const std::string& text) {
   return condition;
 }
 
+std::string render_explanation(const Json& plan) {
+  const bool ordered = plan.at("ordered");
+  if (plan.at("index").is_null()) {
+    return "index: none, because " + plan.at("reason").get<std::string>() + "\n" +
+           (ordered ? "The views are read by id until the page is full.\n"
+                    : "All views of the type are read and sorted.\n");
+  }
+  std::string fields;
+  for (const Json& name : plan.at("index"))
+    fields += (fields.empty() ? "" : ", ") + name.get<std::string>();
+  return "index: (" + fields + ")\nThe first page reads " + plan.at("entries").dump() +
+         (ordered ? " entries, in the order of the result.\n" : " entries, and sorts them.\n");
+}
+
+void print_explanation(Session& session, const QueryArguments& given) {
+  shardbus::ViewQuery query = given.query;
+  if (given.limit < query.page_size) query.page_size = static_cast<std::uint32_t>(given.limit);
+  const std::string payload = shardbus::detail::query_payload(given.type, query, true);
+  print(session.globals(),
+        session.ask({kNodeType, "", "query", payload}, session.globals().timeout),
+        render_explanation);
+}
+
 void print_views(const Globals& globals, QueryArguments given) {
   for (const std::string& text : given.where)
     given.query.where.push_back(parse_view_condition(text));
-  const Session session(globals);
+  Session session(globals);
+  if (given.explain) return print_explanation(session, given);
   std::string text = globals.json ? R"({"rows":[)" : "";
   std::uint64_t count = 0;
   for (const auto& row : session.query(given.type, given.query).limit(given.limit)) {
@@ -61,6 +86,8 @@ void add_query(CLI::App& app, const Globals& globals) {
   command.add_flag("--descending", given->query.descending)->description("Reverse the order.");
   command.add_option("--limit", given->limit, "Stop after this many rows.")
       ->check(CLI::Range(1, 1'000'000'000));
+  command.add_flag("--explain", given->explain)
+      ->description("Say which index is used, instead of printing rows.");
   command.callback([&globals, given] { print_views(globals, *given); });
 }
 

@@ -49,7 +49,11 @@ std::string packed_description(const EntityType& type) {
   wire::Writer out(packed);
   ShapeWriter shapes(packed);
   const bool lacks_upgrade = outline.defined && options.durability.version > 1 && !options.upgrade;
-  out.map(lacks_upgrade ? 9 : 8);
+  out.map((lacks_upgrade ? 9U : 8U) + (outline.indexes.empty() ? 0U : 1U));
+  if (!outline.indexes.empty()) {
+    out.str("indexes");
+    out.raw(pack(outline.indexes));
+  }
   if (lacks_upgrade) {
     out.str("upgrades");
     out.boolean(false);
@@ -65,7 +69,8 @@ std::string packed_description(const EntityType& type) {
   out.str("state");
   shapes.value(type.saves ? outline.state : nullptr, !outline.state_is_member);
   out.str("events");
-  if (options.persistence == Persistence::events && outline.further_events != nullptr) {
+  if ((options.persistence == Persistence::events || outline.defined) &&
+      outline.further_events != nullptr) {
     shapes.events(outline.event, *outline.further_events);
   } else {
     out.str("any");

@@ -1,7 +1,6 @@
 #include "http/openapi/schemas.hpp"
 
 #include <algorithm>
-#include <ranges>
 
 namespace shardbus::http {
 namespace {
@@ -99,7 +98,8 @@ Schema Schemas::convert(const Json& shape) {
     for (std::size_t i = 1; i < shape.size(); ++i) items.push_back(convert(shape[i]));
     return tuple_of(std::move(items));
   }
-  for (const auto& [record, component] : std::views::reverse(enclosing_)) {
+  for (auto at = enclosing_.rbegin(); at != enclosing_.rend(); ++at) {
+    const auto& [record, component] = *at;
     if (kind == "ref" && shape.at(1) == record) return component_reference(component);
   }
   return Json::object();

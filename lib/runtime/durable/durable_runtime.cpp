@@ -47,10 +47,11 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
       reminders_(context_, link_, table_, outbox_),
       leases_(entities_, links, link_, table_),
       watch_(context_, catalog, link_, leases_),
+      indexes_(context_, catalog, link_, table_),
       loader_(read_parts()),
       refusals_(entities_, loader_),
       recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
-                           outbox_, reminders_, loader_}),
+                           outbox_, reminders_, loader_, indexes_}),
       purges_(entities_, links, link_, table_, recorder_) {
   add_databases();
 }
@@ -81,6 +82,7 @@ void DurableRuntime::send() {
     release_when_idle();
   } else {
     watch_.step();
+    indexes_.step();
     for (DueScan& scan : scans_) scan.step();
   }
   leases_.step();

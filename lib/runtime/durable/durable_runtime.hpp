@@ -93,6 +93,7 @@ class DurableRuntime final : public DurablePort {
   Reminders reminders_;
   Leases leases_;
   StoreWatch watch_;
+  IndexKeeper indexes_;
   Loader loader_;
   RefusedWrites refusals_;
   std::deque<DueScan> scans_;         // by database

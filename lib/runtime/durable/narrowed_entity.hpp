@@ -2,6 +2,7 @@
 #pragma once
 
 #include "runtime/catalog/type_releases.hpp"
+#include "runtime/views/view_json.hpp"
 
 namespace shardbus::runtime {
 
@@ -20,6 +21,13 @@ class NarrowedEntity {
   // Before the patch is checked against the stored state.
   void widen_patch(std::string& patch) const {
     if (!hidden_.empty()) patch = release::restore_in_patch(patch, hidden_);
+  }
+
+  // `view` is packed, and `former` is JSON.
+  void widen_view(std::string& view, std::string_view former) const {
+    if (hidden_.empty()) return;
+    if (const Result<std::string> packed = view_from_json(former))
+      view = release::restore_in_view(view, *packed, hidden_);
   }
 
   // For changes that bring the entity to `revision`.

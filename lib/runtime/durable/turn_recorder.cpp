@@ -59,8 +59,9 @@ std::optional<OwnedReply> refuse_if_full(const QueueGate& gate, Record& queue, T
 }
 
 // Turns the reported view into JSON.
-std::optional<OwnedReply> convert_view(Changes& changes) {
+std::optional<OwnedReply> convert_view(const Record& record, Changes& changes) {
   if (!changes.view || changes.erase) return std::nullopt;
+  if (record.narrowed && record.view) record.narrowed->widen_view(*changes.view, *record.view);
   Result<std::string> json = view_to_json(*changes.view);
   if (!json) return OwnedReply{json.error().code(), json.error().text()};
   changes.view = std::move(*json);
@@ -187,7 +188,7 @@ std::optional<OwnedReply> TurnRecorder::objection(Record& record, const Turn& tu
     if (!parts_.outbox.has_room(record, drains))
       return OwnedReply{Errc::overloaded, "the outbox is full; wait for its receivers to catch up"};
   }
-  return convert_view(result.changes);
+  return convert_view(record, result.changes);
 }
 
 void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
@@ -347,8 +348,14 @@ void TurnRecorder::write_view(Record& record, Changes& changes) {
   std::string& view = *changes.view;
   if (record.view ? view == *record.view : view.empty()) return;
   if (!record.view) record.view = std::make_unique<std::string>();
-  *record.view = view;
-  store::EntityWrite& write = parts_.table.write(record, view.size());
+  const std::size_t json_bytes = view.size();
+  store::EntityWrite& write = parts_.table.write(record, json_bytes);
+  const ViewIndexes& indexes = parts_.indexes.of(*record.shard.entities.kind.info);
+  if (!indexes.all().empty() && !view.empty()) {
+    indexes.add_keys(view, record.id, *record.view, write.view);
+    record.shard.open->usage.add(0, view.size() - json_bytes);
+  }
+  record.view->assign(view, 0, json_bytes);
   if (write.view) record.shard.open->usage.remove(0, write.view->size());
   write.view = std::move(view);
 }

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "runtime/durable/durable_table.hpp"
+#include "runtime/durable/index_keeper.hpp"
 #include "runtime/durable/loader.hpp"
 #include "runtime/durable/reminders.hpp"
 #include "runtime/entity/activations.hpp"
@@ -20,6 +21,7 @@ class TurnRecorder {
     Outbox& outbox;
     Reminders& reminders;
     Loader& loader;
+    IndexKeeper& indexes;
   };
   TurnRecorder(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 

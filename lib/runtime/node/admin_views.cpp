@@ -59,10 +59,11 @@ const NodeInfo* node_with_store(DataPlane& plane, const std::string& type) {
   return nullptr;
 }
 
-DeclaredView declared_view(DataPlane& plane, const std::string& type) {
+const release::History& releases_of(DataPlane& plane, const std::string& type) {
+  static const release::History kNone;
   const auto& all = plane.parts().catalog.releases();
   const auto found = all.find(type);
-  return found == all.end() ? DeclaredView() : DeclaredView(found->second.history());
+  return found == all.end() ? kNone : found->second.history();
 }
 
 // Another node that has the sorted result of the query, if it can still be asked.
@@ -93,11 +94,11 @@ void answer_empty_type(DataPlane& plane, const ReplyAddress& to, const std::stri
       });
 }
 
-store::ScanPage scan_and_wait(Store& store, const store::Scan& range,
-                              const std::atomic<bool>& stopping) {
-  std::promise<Result<store::ScanPage>> promise;
+template <class Page, class Start>
+Page wait_for_store(const std::atomic<bool>& stopping, Start start) {
+  std::promise<Result<Page>> promise;
   auto page = promise.get_future();
-  store.scan(range, [kept = std::move(promise)](Result<store::ScanPage> result) mutable {
+  start([kept = std::move(promise)](Result<Page> result) mutable {
     kept.set_value(std::move(result));
   });
   while (!stopping) {
@@ -123,7 +124,8 @@ Status AdminViews::admit(const AdminCall& call, DataPlane& plane) {
   const NodeKey self = plane.config().self.key;
   const NodeInfo* other = node_with_store(plane, request->type);
   if (other == nullptr) {
-    request = QueryRequest::parse(call.payload, views, declared_view(plane, request->type));
+    request =
+        QueryRequest::parse(call.payload, views, DeclaredView(releases_of(plane, request->type)));
     if (!request) return request.error();
     if (call.asker == self) other = node_with_result(plane, *request);
   }
@@ -147,7 +149,9 @@ Status AdminViews::admit(const AdminCall& call, DataPlane& plane) {
   } catch (const std::system_error& error) {
     return {Errc::overloaded, std::string("no thread can start for queries: ") + error.what()};
   }
-  waiting_.push_back({call, store, self, transport::now(), request->declared});
+  waiting_.push_back(
+      {call, store, self, transport::now(), request->declared,
+       ViewIndexes(plane.config().cluster, request->type, releases_of(plane, request->type))});
   changed_.notify_one();
   return {};
 }
@@ -178,14 +182,24 @@ void AdminViews::work() {
 void AdminViews::run(QueryRunner& runner, const Job& job) {
   const Time began = transport::now();
   const QueryRunner::Source source{
-      [&](const store::Scan& range) { return scan_and_wait(*job.store, range, stopping_); },
+      [&](const store::Scan& range) {
+        return wait_for_store<store::ScanPage>(
+            stopping_, [&](auto done) { job.store->scan(range, std::move(done)); });
+      },
       [&] {
         const std::lock_guard lock(mutex_);
         return transport::now() - began >= (waiting_.empty() ? kPageTime : kSharedPageTime);
       },
-      job.node.value};
+      job.node.value,
+      [&](const IndexRead& read) {
+        auto* const store = dynamic_cast<IndexStore*>(job.store);
+        if (store == nullptr) return IndexEntries{IndexEntries::State::unsupported};
+        return wait_for_store<IndexEntries>(
+            stopping_, [&](auto done) { store->read_index(read, std::move(done)); });
+      }};
   const bool views = job.call.method == "query";
-  const QueryRequest request = QueryRequest::parse(job.call.payload, views, job.declared).value();
+  QueryRequest request = QueryRequest::parse(job.call.payload, views, job.declared).value();
+  request.indexes = job.indexes;
   Result<QueryRunner::Page> page = too_many_queries();
   if (began - job.arrived < kLongestQueryWait) page = runner.run(began, request, source);
   link_.post([&link = link_, node = job.node,

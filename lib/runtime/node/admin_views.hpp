@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "runtime/node/link.hpp"
-#include "runtime/views/declared_view.hpp"
+#include "runtime/views/view_index.hpp"
 
 namespace shardbus::runtime {
 
@@ -36,6 +36,7 @@ class AdminViews {
     NodeKey node;
     Time arrived;
     DeclaredView declared;
+    ViewIndexes indexes;
   };
 
   Status admit(const AdminCall& call, DataPlane& plane);

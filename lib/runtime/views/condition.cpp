@@ -24,12 +24,16 @@ std::optional<std::string> spelling_of(std::string_view packed) {
   return release::scalar_text(packed);
 }
 
-FieldValue text_operand(std::string text, const FieldType& type) {
+std::string as_stored(std::string text, const FieldType& type) {
   if (type.has({FieldType::Kind::uuid}) && !type.has({FieldType::Kind::text})) {
     for (char& c : text) c = c >= 'A' && c <= 'F' ? static_cast<char>(c - 'A' + 'a') : c;
   }
+  return text;
+}
+
+FieldValue text_operand(const std::string& text, const FieldType& type) {
   std::string packed;
-  wire::Writer(packed).str(text);
+  wire::Writer(packed).str(as_stored(text, type));
   return FieldValue(packed, type.reading());
 }
 
@@ -92,6 +96,7 @@ void read_search(Condition& out, std::string_view operand, const FieldType& type
       !(contains && type.has({Kind::map})))
     refuse_condition(out.field, "is " + type.text() + ", which has no text to search; use = or <");
   if (!out.text) refuse_condition(out.field, "can be searched only for text; put that in quotes");
+  out.text = as_stored(*out.text, type.has({Kind::map}) ? type.keys() : type);
 }
 
 bool has_part(std::string_view value, const Condition& wanted) {

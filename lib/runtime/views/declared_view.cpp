@@ -1,71 +1,14 @@
 #include "runtime/views/declared_view.hpp"
 
 #include <algorithm>
-#include <ranges>
 #include <set>
 
 #include "core/release/from_json.hpp"
-#include "shardbus/detail/nearest.hpp"
+#include "core/release/view_fields.hpp"
 
 namespace shardbus::runtime {
-namespace {
 
 using release::Shape;
-
-// The shapes that a path may lead to, and the paths that end where it was lost.
-class FieldSearch {
- public:
-  explicit FieldSearch(std::string_view path) : path_(path) {}
-
-  void follow(const Shape& shape, std::size_t at) {
-    if (!visited_.emplace(&shape, at).second) return;
-    for (const Shape* const member : release::alternatives(shape)) {
-      if (member->kind == Shape::Kind::any) found.push_back(member);
-      if (member->kind == Shape::Kind::map) follow_key(member->items[1], at);
-      for (const release::Field& field : member->fields) follow_field(field, at);
-    }
-  }
-
-  std::vector<const Shape*> found;
-  std::vector<std::string> names;
-
- private:
-  // A key may have dots, so the rest may be one key, or begin with one.
-  void follow_key(const Shape& value, std::size_t at) {
-    const std::size_t before = found.size();
-    for (std::size_t dot = path_.find('.', at); dot != std::string_view::npos;
-         dot = path_.find('.', dot + 1))
-      follow(value, dot + 1);
-    const bool is_nested = std::ranges::any_of(release::alternatives(value), [](const Shape* one) {
-      return one->kind == Shape::Kind::record || one->kind == Shape::Kind::map;
-    });
-    const bool has_dot = path_.find('.', at) != std::string_view::npos;
-    if (found.size() == before && !(is_nested && has_dot)) found.push_back(&value);
-  }
-
-  void follow_field(const release::Field& field, std::size_t at) {
-    const std::string_view rest = path_.substr(at);
-    if (rest == field.name) return found.push_back(&field.shape);
-    if (rest.starts_with(field.name + '.')) follow(field.shape, at + field.name.size() + 1);
-    const std::string name = std::string(path_.substr(0, at)) + field.name;
-    if (std::ranges::count(names, name) == 0) names.push_back(name);
-  }
-
-  std::string_view path_;
-  std::set<std::pair<const Shape*, std::size_t>> visited_;
-};
-
-Status no_such_field(std::string_view path, const std::vector<std::string>& names) {
-  constexpr std::size_t kNamedMax = 12;
-  std::string text = "the view has no field '" + std::string(path) + "'";
-  if (const std::string near = detail::nearest(path, names); !near.empty())
-    return {Errc::invalid_argument, text + "; did you mean '" + near + "'?"};
-  for (std::size_t i = 0; i < std::min(names.size(), kNamedMax); ++i)
-    text += (i == 0 ? "; it has " : ", ") + names[i];
-  return {Errc::invalid_argument, text + (names.size() > kNamedMax ? ", and more" : "")};
-}
-
-}  // namespace
 
 FieldType::FieldType(const std::vector<const Shape*>& shapes) {
   for (const Shape* const shape : shapes) {
@@ -137,6 +80,14 @@ FieldType FieldType::items() const {
   return FieldType(shapes);
 }
 
+FieldType FieldType::keys() const {
+  std::vector<const Shape*> shapes;
+  for (const Shape* const member : members_) {
+    if (member->kind == Kind::map) shapes.push_back(&member->items.front());
+  }
+  return FieldType(shapes);
+}
+
 std::string FieldType::text() const {
   constexpr std::size_t kTypeTextMax = 200;
   std::set<std::string> distinct;
@@ -151,7 +102,8 @@ std::string FieldType::text() const {
 }
 
 DeclaredView::DeclaredView(const release::History& history) {
-  for (const release::Release& one : std::views::reverse(history.releases())) {
+  for (auto at = history.releases().rbegin(); at != history.releases().rend(); ++at) {
+    const release::Release& one = *at;
     if (one.retired) continue;
     const bool declares = one.description->view.kind != Shape::Kind::any;
     if (releases_.empty()) defined_ = one.description->defined;
@@ -162,11 +114,12 @@ DeclaredView::DeclaredView(const release::History& history) {
 
 Result<FieldType> DeclaredView::field(std::string_view path) const {
   if (releases_.empty()) return FieldType();
-  if (path == "$type" || path.ends_with(".$type")) return FieldType();
-  FieldSearch search(path);
-  for (const release::DescriptionPtr& one : releases_) search.follow(one->view, 0);
-  if (search.found.empty()) return no_such_field(path, search.names);
-  return FieldType(search.found);
+  std::vector<const Shape*> views;
+  views.reserve(releases_.size());
+  for (const release::DescriptionPtr& one : releases_) views.push_back(&one->view);
+  const auto shapes = release::shapes_of_field(views, path);
+  if (!shapes) return shapes.error();
+  return FieldType(*shapes);
 }
 
 std::string DeclaredView::restored(std::string_view view) const {

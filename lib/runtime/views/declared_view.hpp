@@ -24,6 +24,8 @@ class FieldType {
   [[nodiscard]] TextReading reading() const;
   // Of a list, set or tuple.
   [[nodiscard]] FieldType items() const;
+  // Of a map.
+  [[nodiscard]] FieldType keys() const;
   // Such as "list[str]".
   [[nodiscard]] std::string text() const;
 

@@ -166,9 +166,8 @@ bool FieldValue::satisfies(Comparison comparison, const FieldValue& operand) con
 }
 
 std::string FieldValue::sort_key(bool descending) const {
-  constexpr std::size_t kSortedBytes = 512;  // a cursor contains the key, and must fit into a URL
   std::string key(1, kind_ == Kind::null && !descending ? '\xff' : static_cast<char>(kind_));
-  key.append(key_, 0, kSortedBytes);
+  key.append(key_, 0, kSortKeyBytes - 1);
   return key;
 }
 

@@ -35,10 +35,15 @@ class FieldValue {
   // In their sort order. `other` is what cannot be compared, such as a list.
   enum class Kind : char { null, boolean, number, time, text, bytes, other };
 
+  // A cursor contains a sort key, and must fit into a URL. Stored indexes depend on this.
+  static constexpr std::size_t kSortKeyBytes = 513;
+
   // Takes one packed value, and borrows it unless the reading is declared.
   explicit FieldValue(std::string_view packed, TextReading reading = {});
 
   [[nodiscard]] Kind kind() const { return kind_; }
+  // Whether it is a text of no declared type, which compares with such texts of other kinds.
+  [[nodiscard]] bool is_guessed() const { return text_.has_value(); }
   // For the six comparisons that have a sign.
   [[nodiscard]] bool satisfies(Comparison comparison, const FieldValue& operand) const;
   // Bytes that only equal values share.

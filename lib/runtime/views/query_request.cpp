@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "runtime/views/view_json.hpp"
 #include "wire/cursor.hpp"
 #include "wire/limits.hpp"
 
@@ -54,9 +55,9 @@ void read_query_key(std::string_view key, std::string_view value, QueryRequest& 
     require_of_query(in.ok(), "`where` must be a list of at most 32 conditions");
   } else if (key == "order_by" && out.views) {
     read_order(in, out);
-  } else if (key == "descending" && out.views) {
-    out.descending = in.boolean();
-    require_of_query(in.ok(), "`descending` must be true or false");
+  } else if ((key == "descending" || key == "explain") && out.views) {
+    (key == "explain" ? out.explain : out.descending) = in.boolean();
+    require_of_query(in.ok(), "`" + std::string(key) + "` must be true or false");
   } else {
     // Ignoring it could return rows that the caller meant to exclude.
     require_of_query(false, "a query has no key '" + std::string(key) + "'; check its spelling");
@@ -88,6 +89,19 @@ Result<QueryRequest> QueryRequest::parse(std::string_view payload, bool views,
 
 bool QueryRequest::matches(std::string_view view) const {
   return std::ranges::all_of(where, [view](const Condition& one) { return one.holds_for(view); });
+}
+
+std::string QueryRequest::sort_key(std::string_view view) const {
+  if (order_by.empty()) return {};
+  return FieldValue(field_of(view, order_by), order_reading).sort_key(descending);
+}
+
+std::string packed_view_of(const std::string& id, std::string_view json) {
+  Result<std::string> view = view_from_json(json);
+  if (view) return std::move(*view);
+  throw ResultError({Errc::store_corrupt,
+                     "the stored view of " + id +
+                         " is damaged; passivate the entity, and run `shardbusctl reindex`"});
 }
 
 }  // namespace shardbus::runtime

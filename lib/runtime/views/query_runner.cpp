@@ -2,19 +2,18 @@
 
 #include <algorithm>
 
-#include "base/hash.hpp"
-#include "base/random.hpp"
-#include "runtime/views/view_json.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::runtime {
+namespace {
 
 class PageWriter {
  public:
   explicit PageWriter(const QueryRequest& request) : request_(request) {}
 
-  // One more view of the largest size still fits into a frame.
-  [[nodiscard]] bool full() const { return count_ == request_.limit || rows_.size() >= 512U << 10; }
+  [[nodiscard]] bool full() const {
+    return count_ == request_.limit || rows_.size() >= QueryRequest::kPageBytes;
+  }
   void add(std::string_view id, std::string_view view) {
     wire::Writer out(rows_);
     if (request_.views) out.array(2);
@@ -41,21 +40,7 @@ class PageWriter {
   std::uint32_t count_ = 0;
 };
 
-namespace {
-
 constexpr std::uint32_t kScanRowsMax = 4096;
-// Of all sorts. A large one has a file, or is still being filled.
-constexpr std::size_t kSortsMax = 4096, kLargeSortsMax = 16;
-constexpr std::size_t kSmallSortBytesMax = std::size_t{64} << 20;
-constexpr std::uint64_t kSortFileBytesMax = std::uint64_t{4} << 30;
-
-std::string packed_view_of(const store::ScanPage::Entry& entry) {
-  Result<std::string> view = view_from_json(entry.view);
-  if (view) return std::move(*view);
-  throw ResultError({Errc::store_corrupt,
-                     "the stored view of " + entry.id +
-                         " is damaged; passivate the entity, and run `shardbusctl reindex`"});
-}
 
 // Each scan is twice as long as the last, so a page reads at most about twice what it passes.
 QueryRunner::Page page_by_id(const QueryRequest& request, const QueryRunner::Source& source) {
@@ -67,7 +52,7 @@ QueryRunner::Page page_by_id(const QueryRequest& request, const QueryRunner::Sou
   do {
     store::ScanPage found = source.scan(range);
     for (store::ScanPage::Entry& entry : found.entries) {
-      const std::string view = request.views ? packed_view_of(entry) : "";
+      const std::string view = request.views ? packed_view_of(entry.id, entry.view) : "";
       if (request.matches(view)) {
         if (page.full()) {
           cursor.last = SortedRow{{}, *passed};
@@ -89,126 +74,136 @@ QueryRunner::Page page_by_id(const QueryRequest& request, const QueryRunner::Sou
   return {page.finish(&cursor)};
 }
 
-}  // namespace
-
-Result<QueryRunner::Page> QueryRunner::run(Time now, const QueryRequest& request,
-                                           const Source& source) {
-  try {
-    return request.sorts() ? sorted_page(now, request, source) : page_by_id(request, source);
-  } catch (const ResultError& error) {
-    return error.status();
-  }
-}
-
-void QueryRunner::expire(Time now) {
-  std::erase_if(sorts_,
-                [now](const auto& one) { return now - one.second.used > std::chrono::minutes(1); });
-}
-
-QueryRunner::Page QueryRunner::sorted_page(Time now, const QueryRequest& request,
-                                           const Source& source) {
-  QueryCursor cursor = QueryCursor::of(request).value();
-  if (cursor.sort == 0) cursor.sort = ++last_number_;
-  SortName name{cursor.sort, {}};
-  wire::Writer query(name.second);
-  query.str(request.type);
-  query.str(request.order_by);
-  query.boolean(request.descending);
-  query.raw(request.packed_where);
-  auto held = sorts_.extract(sorts_.try_emplace(name, request.descending).first);
-  Sort& sort = held.mapped();
-  sort.used = now;
-  sort.continued = cursor.last.has_value() || request.limit == 1000;
-  if (!sort.complete) fill(sort, request, source);
-
+// An id never changes its place, so these pages need no kept result.
+QueryRunner::Page page_by_id(const QueryRequest& request, QueryCursor cursor,
+                             const IndexedRows& found) {
   PageWriter page(request);
-  if (sort.complete && take_rows(sort, request, source, cursor, page))
-    return {page.finish(nullptr), !sort.found};
-  if (make_room(sort)) {
-    sorts_.insert(std::move(held));
-  } else if (!sort.complete) {
-    throw ResultError({Errc::overloaded, "too many sorted queries are running; try again later"});
+  for (const IndexedRows::Row& row : found.rows) {
+    if (!row.matches || (cursor.last && !row_precedes(*cursor.last, row, request.descending)))
+      continue;
+    if (page.full()) return {page.finish(&cursor)};
+    page.add(row.id, row.view);
+    cursor.last = SortedRow{{}, row.id};
   }
-  return {page.finish(&cursor)};
+  cursor.last = found.horizon;
+  return {page.finish(cursor.last ? &cursor : nullptr)};
+}
+
+// Without an index, a first call reads one page of the type, and later ones go on from there.
+void extend_result(SortedResult& result, const QueryRequest& request,
+                   const QueryRunner::Source& source, const QueryCursor& cursor) {
+  if (!result.is_scanning()) {
+    auto found =
+        IndexSearch(request, source.read_index)
+            .from_start(result.horizon() ? result.horizon() : cursor.last, 8 * result.rows_seen());
+    if (found) return result.add(std::move(*found), request);
+  }
+  result.add(source.scan({request.type, true, result.scan_from(), kScanRowsMax}), request,
+             source.read_index);
 }
 
 // True: the result has no further row.
-bool QueryRunner::take_rows(Sort& sort, const QueryRequest& request, const Source& source,
-                            QueryCursor& cursor, PageWriter& page) {
-  RowSorter& rows = sort.rows;
-  if (sort.passed && (!cursor.last || rows.precedes(*cursor.last, *sort.passed))) {
-    rows.rewind();  // a page is asked for again
-    sort.passed.reset();
-    sort.passed_ids = 0;
-  }
+bool take_rows(SortedResult& result, const QueryRequest& request, const QueryRunner::Source& source,
+               QueryCursor& cursor, PageWriter& page) {
+  if (!result.is_scanning()) result.return_to(cursor.last);
   if (cursor.progress) cursor.progress->node = source.node;
-  for (std::uint32_t taken = 1;; ++taken, rows.pop()) {
-    const SortedRow* const row = rows.front();
-    const bool is_new = row == nullptr || !cursor.last || rows.precedes(*cursor.last, *row);
-    if (is_new && cursor.progress && cursor.progress->passed != sort.passed_ids) {
+  for (std::uint32_t taken = 1;; ++taken, result.pop()) {
+    while (result.is_scanning() || (result.front() == nullptr && !result.is_whole())) {
+      if (page.full()) return false;
+      extend_result(result, request, source, cursor);
+      if (result.is_scanning() && source.must_yield()) return false;
+    }
+    const SortedRow* const row = result.front();
+    const bool is_new =
+        row == nullptr || !cursor.last || row_precedes(*cursor.last, *row, request.descending);
+    if (is_new && cursor.progress && cursor.progress->passed != result.passed_ids()) {
       throw ResultError({Errc::revision_conflict,
                          "the sorted result of this query is gone, and its rows have changed "
                          "since; start it again"});
     }
     if (row == nullptr) return true;
     if (page.full() || (taken % kScanRowsMax == 0 && source.must_yield())) return false;
-    sort.passed = SortedRow{row->key, row->id};
-    sort.passed_ids += Random(fnv1a64(row->id)).next();  // plain sums of that hash collide
     if (!is_new) continue;
     page.add(row->id, row->view);
-    cursor.last = sort.passed;
+    cursor.last = SortedRow{row->key, row->id};
     // Ids alone never change their order.
     if (request.declared.is_defined() && !request.order_by.empty())
-      cursor.progress = {source.node, sort.passed_ids};
+      cursor.progress = {source.node, result.passed_ids() + SortedResult::hash_of(row->id)};
   }
 }
 
-void QueryRunner::fill(Sort& sort, const QueryRequest& request, const Source& source) {
-  do {
-    store::ScanPage found = source.scan({request.type, true, sort.from, kScanRowsMax});
-    for (store::ScanPage::Entry& entry : found.entries) {
-      sort.found = true;
-      std::string view = packed_view_of(entry);
-      if (!request.matches(view)) continue;
-      std::string key;
-      if (!request.order_by.empty())
-        key = FieldValue(field_of(view, request.order_by), request.order_reading)
-                  .sort_key(request.descending);
-      sort.rows.add({std::move(key), std::move(entry.id), std::move(view)});
-    }
-    if (sort.rows.file_bytes() > kSortFileBytesMax)
-      throw ResultError({Errc::too_large, "a sorted result may have 4 GiB; add conditions"});
-    sort.from = std::move(found.next);
-    sort.complete = sort.from.empty();
-  } while (!sort.complete && !source.must_yield());
-  if (sort.complete) sort.rows.rewind();
+ResultCache::Name result_name(const QueryRequest& request, const QueryCursor& cursor) {
+  ResultCache::Name name{cursor.sort, {}};
+  wire::Writer query(name.second);
+  query.str(request.type);
+  query.str(request.order_by);
+  query.boolean(request.descending);
+  query.raw(request.packed_where);
+  return name;
 }
 
-// Many callers want only a first page, so a result gives way at any time, but only to one of its
-// own size. A scan in progress does not, or a crowd of queries could keep each other from ending.
-bool QueryRunner::make_room(const Sort& current) {
-  const bool large = current.is_large();
-  const auto bytes_of = [large](const Sort& one) -> std::uint64_t {
-    return large ? one.rows.file_bytes() : one.rows.memory_bytes();
-  };
-  while (true) {
-    std::uint64_t bytes = bytes_of(current);
-    std::size_t count = 0;
-    auto oldest = sorts_.end();
-    for (auto at = sorts_.begin(); at != sorts_.end(); ++at) {
-      const Sort& one = at->second;
-      if (one.is_large() != large) continue;
-      bytes += bytes_of(one) + at->first.second.size();
-      ++count;
-      const bool yields = one.complete || current.used - one.used > std::chrono::seconds(10);
-      if (yields && (oldest == sorts_.end() || one.yields_before(oldest->second))) oldest = at;
-    }
-    if (large ? count < kLargeSortsMax && bytes <= kSortFileBytesMax
-              : count < kSortsMax && bytes <= kSmallSortBytesMax)
-      return true;
-    if (oldest == sorts_.end()) return false;
-    sorts_.erase(oldest);
+// It searches as the first page would, because the choice of an index depends on the data.
+QueryRunner::Page explain_query(const QueryRequest& request, const QueryRunner::Source& source) {
+  IndexSearch search(request, source.read_index);
+  const std::optional<IndexedRows> found = search.from_start({});
+  QueryRunner::Page page;
+  wire::Writer out(page.reply);
+  out.map(4);
+  out.str("index");
+  if (found) {
+    out.array(found->plan.index->fields.size());
+    for (const ViewIndex::Field& field : found->plan.index->fields) out.str(field.name);
+  } else {
+    out.nil();
+    const store::ScanPage first = source.scan({request.type, true, {}, 1});
+    page.nothing_stored = first.entries.empty() && first.next.empty();
   }
+  out.str("ordered");
+  out.boolean(found ? found->plan.order != IndexPlan::Order::none : !request.sorts());
+  out.str("entries");
+  out.uint(search.entries_read());
+  out.str("reason");
+  out.str(found ? "" : search.reason());
+  return page;
+}
+
+}  // namespace
+
+Result<QueryRunner::Page> QueryRunner::run(Time now, const QueryRequest& request,
+                                           const Source& source) {
+  try {
+    return request.explain ? explain_query(request, source) : page(now, request, source);
+  } catch (const ResultError& error) {
+    return error.status();
+  }
+}
+
+QueryRunner::Page QueryRunner::page(Time now, const QueryRequest& request, const Source& source) {
+  QueryCursor cursor = QueryCursor::of(request).value();
+  auto result = std::make_unique<SortedResult>(request.descending);
+  if (cursor.sort == 0) {
+    IndexSearch search(request, source.read_index);
+    auto found = cursor.last ? search.after(*cursor.last) : search.from_start({});
+    if (found && found->plan.order == IndexPlan::Order::id)
+      return page_by_id(request, cursor, *found);
+    if (!found && !request.sorts()) return page_by_id(request, source);
+    found ? result->add(std::move(*found), request)
+          : result->add(source.scan({request.type, true, {}, kScanRowsMax}), request,
+                        source.read_index);
+    cursor.sort = ++last_number_;
+    results_.take(result_name(request, cursor));  // a forged cursor may have had this number
+  } else if (auto kept = results_.take(result_name(request, cursor))) {
+    result = std::move(kept);
+  }
+  const bool continued = cursor.last.has_value() || request.is_export();
+  PageWriter page(request);
+  if (take_rows(*result, request, source, cursor, page))
+    return {page.finish(nullptr), !result->may_have_views()};
+  const bool is_scanning = result->is_scanning();
+  if (!results_.keep(now, result_name(request, cursor), std::move(result), continued) &&
+      is_scanning)
+    throw ResultError({Errc::overloaded, "too many sorted queries are running; try again later"});
+  return {page.finish(&cursor)};
 }
 
 }  // namespace shardbus::runtime

@@ -1,21 +1,19 @@
-// Answers queries page by page. A store only lists views by id; they are filtered and sorted here,
-// so all stores agree, and a write has no index of fields to maintain.
+// Answers queries page by page. A store only lists views, by id or by the keys of an index. They
+// are filtered and sorted here, so all stores agree.
 //
-// A sorted query reads the type once, and its result is kept for the following pages. That is only
+// A sorted query reads its rows once, and its result is kept for the following pages. That is only
 // a cache: a cursor also names the last row, from which any node can continue by reading again. For
 // a defined type, that fails unless the same entities precede the row as before.
 #pragma once
 
 #include <functional>
-#include <map>
 
 #include "base/time.hpp"
 #include "runtime/views/query_cursor.hpp"
+#include "runtime/views/result_cache.hpp"
 #include "shardbus/store_records.hpp"
 
 namespace shardbus::runtime {
-
-class PageWriter;
 
 // Threads: one at a time.
 class QueryRunner {
@@ -24,6 +22,7 @@ class QueryRunner {
     std::function<store::ScanPage(const store::Scan&)> scan;  // blocks; throws ResultError
     std::function<bool()> must_yield;                         // the page should end, however short
     std::uint64_t node = 0;                                   // the key of this one
+    IndexSearch::Read read_index{};                           // like `scan`
   };
   struct Page {
     std::string reply;
@@ -36,35 +35,13 @@ class QueryRunner {
   // Errors: the store's, invalid_argument, overloaded, revision_conflict, too_large.
   Result<Page> run(Time now, const QueryRequest& request, const Source& source);
   // Drops the results that nobody has read for a minute.
-  void expire(Time now);
+  void expire(Time now) { results_.expire(now); }
 
  private:
-  struct Sort {
-    explicit Sort(bool descending) : rows(descending) {}
-    [[nodiscard]] bool is_large() const { return !complete || rows.file_bytes() > 0; }
-    [[nodiscard]] bool yields_before(const Sort& other) const {
-      return std::pair(continued, used) < std::pair(other.continued, other.used);
-    }
-
-    RowSorter rows;
-    std::string from;  // where its scan continues
-    bool complete = false;
-    bool found = false;               // any view, whether or not it matched
-    std::optional<SortedRow> passed;  // the last row taken
-    std::uint64_t passed_ids = 0;     // see QueryCursor::Progress
-    bool continued = false;           // its caller has asked for a further page, or for a full one
-    Time used{};
-  };
-  using SortName = std::pair<std::uint64_t, std::string>;  // a cursor's number, and the query
-
-  Page sorted_page(Time now, const QueryRequest& request, const Source& source);
-  static bool take_rows(Sort& sort, const QueryRequest& request, const Source& source,
-                        QueryCursor& cursor, PageWriter& page);
-  static void fill(Sort& sort, const QueryRequest& request, const Source& source);
-  bool make_room(const Sort& current);
+  Page page(Time now, const QueryRequest& request, const Source& source);
 
   std::uint64_t last_number_;
-  std::map<SortName, Sort> sorts_;  // without the one in use, so that an error drops it
+  ResultCache results_;  // without the one in use, so that an error drops it
 };
 
 }  // namespace shardbus::runtime

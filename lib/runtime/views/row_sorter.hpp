@@ -14,7 +14,12 @@ struct SortedRow {
   std::string view{};
 };
 
-// Call `add` for all rows, then `rewind`. Errors: throws ResultError if the file fails.
+inline bool row_precedes(const SortedRow& a, const SortedRow& b, bool descending) {
+  const auto order = std::tie(a.key, a.id) <=> std::tie(b.key, b.id);
+  return descending ? order > 0 : order < 0;
+}
+
+// Call `rewind` after adding rows. Errors: throws ResultError if the file fails.
 class RowSorter {
  public:
   explicit RowSorter(bool descending, std::size_t memory_bytes = 4U << 20)
@@ -24,8 +29,7 @@ class RowSorter {
   RowSorter& operator=(const RowSorter&) = delete;
 
   [[nodiscard]] bool precedes(const SortedRow& a, const SortedRow& b) const {
-    const auto order = std::tie(a.key, a.id) <=> std::tie(b.key, b.id);
-    return descending_ ? order > 0 : order < 0;
+    return row_precedes(a, b, descending_);
   }
   void add(SortedRow row);
   // Goes to the first row.

@@ -265,6 +265,22 @@ NodeOptions quiet_node(std::string name) {
   return options;
 }
 
+struct IndexedWallet : WalletEntity {
+  static constexpr auto kDefinition = Wallet::kDefinition.index("balance").never_idle();
+  [[nodiscard]] auto view() const { return state; }
+};
+
+TEST(Releases, AnIndexReachesTheNode) {
+  NodeOptions options = quiet_node("a");
+  options.store.url = "memory";
+  Node node = Node::start(options).value();
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "needs a view", node.host<IndexedWallet>().text());
+  node.host<IndexedWallet>({.view = true}).check();
+  const std::string query = detail::query_payload("wallet", {}, true);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "(balance)",
+                      node.messenger()->ask_and_wait({"$node", "", "query", query}, 60s).value());
+}
+
 TEST(Releases, HostRefusesARenamedFieldUnlessTheVersionRises) {
   std::string folder = std::filesystem::temp_directory_path() / "shardbus-releases-XXXXXX";
   ASSERT_NE(mkdtemp(folder.data()), nullptr);
@@ -279,7 +295,11 @@ TEST(Releases, HostRefusesARenamedFieldUnlessTheVersionRises) {
   const Status refusal = node.host<RenamedField>({.shard_count = 2});
   EXPECT_EQ(refusal.code(), Errc::config_mismatch);
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "`balance`", refusal.text());
-  EXPECT_TRUE(node.host<RenamedField>({.shard_count = 2, .durability = {.version = 2}}));
+  TypeOptions raised{.shard_count = 2, .durability = {.version = 2}};
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "without an upgrade",
+                      node.host<RenamedField>(raised).text());
+  raised.upgrade = [](StoredKind, std::uint32_t, std::string_view) { return std::string("\x80"); };
+  EXPECT_TRUE(node.host<RenamedField>(raised));
   node.stop();
   std::filesystem::remove_all(folder);
 }
