@@ -1,4 +1,5 @@
 #include "ctl/status.hpp"
+#include "ctl/ask_members.hpp"
 
 #include <CLI/CLI.hpp>
 #include <memory>
@@ -31,10 +32,36 @@ Problems check_store(Session& session, const std::string& node) {
   return {"The store is unavailable: " + cell(store.at("last_error"))};
 }
 
+// Any owner may be the one at which a release is missed. A member that does not answer at once is
+// left out, because `status` must stay quick during a failure.
+void add_waits_of_others(Session& session, Json& report) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  const auto members = session.try_ask({kNodeType, "", "members", kNilPayload}, milliseconds(1000));
+  if (!members) return;
+  std::vector<std::future<shardbus::Result<Json>>> asked;
+  for (const Json& member : *members) {
+    const std::string name = member.at("name");
+    if (name != report.at("node") && member.at("reachable") == true && !is_older_than_0_4(member))
+      asked.push_back(session.start_ask({kNodeType, name, "workers", kNilPayload}));
+  }
+  MemberReplies replies{{report.at("node").get<std::string>(), report}};
+  for (auto& future : asked) {
+    if (future.wait_until(until) == std::future_status::timeout) continue;
+    if (const auto reply = future.get())
+      replies.emplace(reply->at("node").get<std::string>(), reply);
+  }
+  if (replies.size() == 1) return;
+  const Json all = join_workers(replies);
+  for (const char* key : {"waiting", "dead_letters", "dead_letter_ago_ms"})
+    report[key] = all.at(key);
+}
+
 Problems check_workers(Session& session, const std::string& node) {
-  const auto report =
+  auto report =
       session.try_ask({kNodeType, node, "workers", kNilPayload}, session.globals().timeout);
-  return report ? application_problems(*report) : not_checked("The workers", report.error());
+  if (!report) return not_checked("The workers", report.error());
+  if (node.empty()) add_waits_of_others(session, *report);
+  return application_problems(*report);
 }
 
 // A further ask that fails becomes a problem, so that it cannot change the exit code.

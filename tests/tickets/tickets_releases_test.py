@@ -100,7 +100,7 @@ def ask_dropped_carts(shop, carts):
                "`releases` counts the waiting carts")
     for row in waiting_carts(shop):
         assert "Dropped" in row["needs"] and row["number"] == 2, row
-        assert row["needs"] in str(shop.ctl_json("status")["problems"])
+    wait_until(lambda: not carts or "`Dropped`" in shop.ctl("status").stdout, "`status` names it")
     return asks
 
 
