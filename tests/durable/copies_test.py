@@ -184,7 +184,7 @@ def test_blue_cannot_overwrite_green_after_the_switch(start, database, shared):
         return green.sql(query, database.url_of(green))
 
     def revision():
-        return on_green("SELECT revision FROM shardbus.entities")
+        return on_green("SELECT revision FROM shardbus.entities WHERE id = 'c'")
 
     node, blue = start(1, persistence="state")[1], database.server
     node.add("c")

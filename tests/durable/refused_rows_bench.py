@@ -125,7 +125,8 @@ def summary(turns: list[dict[str, float]]) -> dict:
 
 
 def wrong_totals(database: Database, totals: dict[bytes, int]) -> int:
-    rows = sql(database, "SELECT encode(id, 'escape'), encode(state, 'hex') FROM shardbus.entities")
+    rows = sql(database, "SELECT encode(id, 'escape'), encode(state, 'hex') FROM shardbus.entities "
+                         "JOIN shardbus.types USING (type) WHERE name <> '$releases'")
     stored = {name.encode(): msgpack.unpackb(bytes.fromhex(state)) for name, state in rows}
     return sum(stored.get(name) != totals.get(name) for name in {*stored, *totals})
 

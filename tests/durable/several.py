@@ -70,5 +70,6 @@ def contents(database):
 
 
 def stored_states(database):
-    rows = sql(database, "SELECT encode(id, 'escape'), encode(state, 'hex') FROM shardbus.entities")
+    rows = sql(database, "SELECT encode(id, 'escape'), encode(state, 'hex') FROM shardbus.entities "
+                         "JOIN shardbus.types USING (type) WHERE name <> '$releases'")
     return {name: msgpack.unpackb(bytes.fromhex(state)) for name, state in rows}

@@ -68,7 +68,8 @@ def test_a_database_that_drops_updates_fails_the_run(database):
                "--no-baseline", "--keep")
     run = json.loads(done.stdout)
     assert done.returncode == 5 and run["lost"] == run["acknowledged"] - 1000 > 0
-    assert database.sql("SELECT count(*) FROM shardbus.entities", url) == [["1000"]]
+    assert database.sql("SELECT count(*) FROM shardbus.entities JOIN shardbus.types USING (type) "
+                        "WHERE name <> '$releases'", url) == [["1000"]]
 
 
 def test_an_interrupted_run_removes_its_data(tmp_path):
