@@ -8,6 +8,7 @@ const (
 // changes is what one turn of a durable entity commits.
 type changes struct {
 	state, view      []byte
+	initial          []byte // the state before a new entity's first events
 	events           [][]byte
 	erase            bool
 	reindex          bool // the node has asked for the view
@@ -31,7 +32,9 @@ func (c *changes) needView() bool {
 
 func (c *changes) pack(version int) ([]byte, error) {
 	elements := 7
-	if c.view != nil {
+	if c.initial != nil {
+		elements += 2
+	} else if c.view != nil {
 		elements++
 	} else if c.state == nil && !c.erase && len(c.events)+len(c.tells)+len(c.reminders) == 0 {
 		return nil, nil
@@ -42,8 +45,11 @@ func (c *changes) pack(version int) ([]byte, error) {
 	for _, event := range c.events {
 		data = data.bytes(event)
 	}
-	if data = data.boolean(c.erase).list(c.tells).list(c.reminders).array(0); c.view != nil {
+	if data = data.boolean(c.erase).list(c.tells).list(c.reminders).array(0); elements > 7 {
 		data = data.bytes(c.view)
+	}
+	if c.initial != nil {
+		data = data.bytes(c.initial)
 	}
 	if len(data) > maxChangesBytes { // reservations leave out headers
 		return nil, changesTooLarge(len(data))

@@ -114,6 +114,12 @@ func (t *turn) recover() error {
 	}
 	events := k.persistence == PersistEvents
 	a.firstSnapshot = events && a.isNew && a.needsFirstSnapshot(a.baseline.state)
+	if a.firstSnapshot {
+		a.initial = a.baseline.state
+		if a.baseline.restore(k, a.id).state == nil { // its first events may complete it
+			a.initial = []byte{}
+		}
+	}
 	if k.onActivate != nil {
 		a.busy, t.entered = 1, true
 		t.audited, t.sampled = events, a.session.welcome.testing

@@ -18,8 +18,9 @@ type object struct {
 	saved                   []byte
 	revision, stateRevision uint64
 	startError              error
-	isNew                   bool // nothing was stored when it was recovered, nor written since
-	firstSnapshot           bool // its next events are stored with a snapshot
+	isNew                   bool   // nothing was stored when it was recovered, nor written since
+	firstSnapshot           bool   // its next events are stored with a snapshot
+	initial                 []byte // the state before those
 
 	aliases   *aliases // nil unless New may have kept a reference into the state
 	marks     int      // in the last save
@@ -164,6 +165,9 @@ func (o *object) commit(c *changes) error {
 	snapshot := k.snapshotEvery > 0 && o.revision-o.stateRevision >= uint64(k.snapshotEvery)
 	first := o.firstSnapshot && len(c.events) > 0
 	o.firstSnapshot = o.firstSnapshot && !first
+	if first {
+		c.initial, o.initial = o.initial, nil
+	}
 	if c.erase {
 		o.revision++
 		return nil

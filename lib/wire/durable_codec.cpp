@@ -91,8 +91,8 @@ std::string encode_recovery(const Recovery& recovery) {
 
 Errc decode_changes(std::string_view data, Changes& out) {
   Cursor in(data);
-  const bool with_view = Cursor(data).array() > 7;
-  read_array(in, with_view ? 8 : 7, [&] {
+  const std::uint32_t known = std::clamp(Cursor(data).array(), 7U, 9U);
+  read_array(in, known, [&] {
     out.version = in.narrow<std::uint32_t>();
     if (!in.take_nil()) out.state = std::make_shared<const std::string>(in.bytes(kChangeBytesMax));
     read_list(in, kChangeItemsMax, out.events,
@@ -102,7 +102,8 @@ Errc decode_changes(std::string_view data, Changes& out) {
     read_list(in, kChangeItemsMax, out.reminders,
               [&](auto& one) { read_reminder_change(in, one); });
     read_list(in, kChangeItemsMax, out.replies, [&](auto& one) { read_other_reply(in, one); });
-    if (with_view && !in.take_nil()) out.view = in.bytes(kChangeBytesMax);
+    if (known > 7 && !in.take_nil()) out.view = in.bytes(kChangeBytesMax);
+    if (known > 8) out.initial = std::make_shared<const std::string>(in.bytes(kChangeBytesMax));
   });
   return in.error();
 }

@@ -11,7 +11,7 @@ import pytest
 from model.deployment import Deployment
 from model.encoding import RECEIVER
 from model.generator import HISTORIES, histories
-from model.history import all_pairs
+from model.history import Action, History, Step, all_pairs
 from model.playback import Playback
 from model.shrinking import shrink, subject
 from postgres import Postgres
@@ -59,6 +59,17 @@ def missing_pairs(seeds):
 @pytest.mark.parametrize("seed", SEEDS)
 def test_fixed_histories_agree_with_the_model(play, seed):
     check(play, seed)
+
+
+def test_an_added_field_counts_the_first_events_of_an_entity_born_in_a_rollback(play):
+    counted = (Step("emit", "added", 3), Step("emit", "a", 1), Step("emit", "b", 2))
+    drawn = [History(frozenset({"events", "releases", "define", *options}),
+                     (Action("roll_out"), *earlier, Action("roll_back"), Action("ask", counted),
+                      Action("kill"), Action("ask", counted), Action("roll_out"), Action("read")))
+             for options in ({"random"}, {"snapshots"}, {"random", "snapshots", "view"},
+                             {"random", "on_activate"})
+             for earlier in ((), (Action("ask", counted), Action("ask", (Step("erase"),))))]
+    assert [one.failure for one in play(drawn)] == [None] * len(drawn)
 
 
 @pytest.mark.full

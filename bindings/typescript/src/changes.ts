@@ -43,6 +43,8 @@ export class Changes {
   readonly effects: EffectBody[] = [];
   erase = false;
   view?: Uint8Array;
+  /** The state before a new entity's first events. It is empty if that could not be saved. */
+  initial?: Uint8Array;
   #bytes = 0;
   #ignored?: Set<{ error: unknown }>;
 
@@ -70,7 +72,8 @@ export class Changes {
       return null;
     }
     const fields = [version, state, events, erase, tells, reminders, []];
-    if (view) fields.push(view);
+    if (this.initial) fields.push(view ?? null, this.initial);
+    else if (view) fields.push(view);
     const data = encode(fields);
     if (data.length > MAX_BYTES) throw tooLarge(data.length);
     return data;

@@ -1,5 +1,6 @@
 // An entity's state, and what the store knows of it (lib/wire/DURABLE.md).
 
+import { type Changes, NOTHING } from "./changes.js";
 import { Baseline } from "./baseline.js";
 import type { EntityType } from "./entity-type.js";
 import { synchronous } from "./hooks.js";
@@ -24,7 +25,7 @@ export class Journal {
   /** This activation has saved a plain state, so packing it again gives the stored bytes. */
   wasSaved = false;
   #stateRevision = 0;
-  #needsSnapshot = false; // with its first events
+  #initial?: Uint8Array; // while its first events need a snapshot
   #stored?: Uint8Array; // a state that need not be written again
   #patcher?: Patcher; // takes the place of #stored
 
@@ -61,8 +62,9 @@ export class Journal {
     const [revision, stateRevision, version, state, events] = unpack(data) as Stored;
     const { codec, definition: { persistence }, snapshotEvery } = this.type;
     this.isNew = !state && !events.length;
-    this.#needsSnapshot = persistence === "events" && this.isNew
+    const varies = persistence === "events" && this.isNew
       && codec.initial!.needsSnapshot(this.state, snapshotEvery > 0);
+    this.#initial = varies ? this.#trySave() ?? NOTHING : undefined;
     if (state) this.#load(version, state);
     if (state && version === this.type.version && !events.length) this.#stored = state;
     for (const event of events) this.apply(this.type.codec.unpackEvent(...event));
@@ -89,15 +91,21 @@ export class Journal {
    * Returns the state to store after a turn: a changed one, or a snapshot that is due. If the
    * node's `features` allow it, a patch may be added to the turn's `events` instead.
    */
-  saveIfNeeded(events: Uint8Array[], features?: string[]): Uint8Array | null {
+  saveIfNeeded(changes: Changes, features?: string[]): Uint8Array | null {
+    const { events } = changes;
     const { snapshotEvery, definition, codec } = this.type;
     codec.initial!.aliases.check(this.state);
     if (definition.persistence === "events") {
+      if (this.#initial && events.length) {
+        changes.initial = this.#initial;
+        this.#initial = undefined;
+      }
       if (!snapshotEvery || this.revision - this.#stateRevision < snapshotEvery) {
-        return this.#needsSnapshot && events.length ? this.#firstSnapshot() : null;
+        const first = changes.initial ? this.#trySave() : null;
+        if (first) this.takeBaseline();
+        return first;
       }
       this.#stateRevision = this.revision;
-      this.#needsSnapshot = false;
       this.takeBaseline();
       return this.save();
     }
@@ -146,15 +154,12 @@ export class Journal {
   }
 
   /** The program has not asked for this snapshot, so it must neither fail nor lose anything. */
-  #firstSnapshot(): Uint8Array | null {
+  #trySave(): Uint8Array | null {
     const { codec, version } = this.type;
-    this.#needsSnapshot = false;
     try {
       const data = codec.packState(this.state);
       const loaded = codec.unpackState(version, data, this.state);
-      if (differenceOf(codec.imageOf(loaded), codec.imageOf(this.state))) return null;
-      this.takeBaseline();
-      return data;
+      return differenceOf(codec.imageOf(loaded), codec.imageOf(this.state)) ? null : data;
     } catch {
       return null;
     }

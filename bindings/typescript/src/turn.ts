@@ -416,7 +416,7 @@ export class Turn {
     changes.checkTells();
     const saves = wrote || activation.guard!.unsaved && !activation.rolledBack;
     const state = saves && !changes.erase
-      ? this.journal.saveIfNeeded(changes.events, activation.host.session.welcome.features) : null;
+      ? this.journal.saveIfNeeded(changes, activation.host.session.welcome.features) : null;
     if (!changes.erase && (state || changes.events.length || this.#reindexes)) {
       changes.view = this.journal.packView();
     }

@@ -92,6 +92,8 @@ struct Changes {
   std::vector<Reply> replies{};
   bool has_view = false;  // the host has one for the type; otherwise a change removes the view
   std::optional<std::string> view{};  // packed, until the node has turned it into JSON
+  // With a new entity's first snapshot: its state before any event, if that may not recur.
+  std::shared_ptr<const std::string> initial{};
 };
 
 // What a backend reports of a turn. A handler that has only suspended has no outcome yet.

@@ -56,11 +56,12 @@ void capture_state(Entity& entity, const TypeOptions& options, const DurableTurn
   if (changes.erase) return;
   if (turn.stores_events) {
     if (changes.events.empty()) return;
-    const bool first = std::exchange(turn.guard.object->needs_snapshot, false);
+    changes.initial = std::move(turn.guard.object->initial_state);
     if (every == 0 || behind < every) {
       // The type does not ask for this snapshot, so a write does not fail for it.
       std::shared_ptr<const std::string> state;
-      if (first && save_entity(entity, state).empty() && state) changes.state = std::move(state);
+      if (changes.initial && save_entity(entity, state).empty() && state)
+        changes.state = std::move(state);
       return;
     }
   }

@@ -104,17 +104,16 @@ void LocalTurn::examine_rollback() {
 // A recovery replays the events on a new object, so they need a snapshot if that may differ.
 void LocalTurn::examine_initial_state(std::unique_ptr<Entity>& entity) {
   std::shared_ptr<const std::string> first;
-  if (!save_entity(*entity, first).empty() || !first) return;
-  bool& needed = durable->guard.object->needs_snapshot;
-  needed = !is_blank_state(*first);
-  if (!needed || type_->definition.options.durability.snapshot_every > 0 || may_hold_time(*first))
-    return;
+  if (!save_entity(*entity, first).empty() || !first || is_blank_state(*first)) return;
+  std::shared_ptr<const std::string>& initial = durable->guard.object->initial_state;
+  if (type_->definition.options.durability.snapshot_every > 0 || may_hold_time(*first))
+    return initial.swap(first);
   // The type wants no snapshots, so it gets one only if a second object shows the need.
   entity.reset();
   result().changes.tells.clear();
   entity = create_entity(type_->definition, *factory_context_);
   std::shared_ptr<const std::string> second;
-  needed = save_entity(*entity, second).empty() && second && *second != *first;
+  if (save_entity(*entity, second).empty() && second && *second != *first) initial.swap(second);
 }
 
 // The object becomes the entity only when it is complete.

@@ -15,6 +15,7 @@ struct Draft {
     changes.version = from.version;
     changes.has_view = from.has_view;
     changes.state = std::exchange(from.state, std::nullopt);
+    changes.initial = std::move(from.initial);
     changes.events = std::exchange(from.events, {});
     changes.view = std::exchange(from.view, std::nullopt);
   }

@@ -42,20 +42,26 @@ std::optional<OwnedReply> refuse_if_full(const QueueGate& gate, Record& queue, T
 }
 
 // Completes the changes of a host that lacks part of another release. A snapshot with a carried
-// value would be stale, so the events are kept instead. An entity's first write is the exception,
-// because its snapshot may hold an initial state that no event gives.
-[[gnu::cold]] void widen(Record& record, Changes& changes) {
+// value would be stale, so the events are kept instead, behind the initial state if there is one.
+[[gnu::cold]] void widen(DurableTable& table, Record& record, Changes& changes) {
   const EntityKind& kind = record.shard.entities.kind;
   const bool stores_events = kind.behaviour.persistence == Persistence::events;
   const release::Gaps* const gaps = kind.info->releases->gaps_of(record.release);
-  const bool outdated = gaps != nullptr && gaps->outdates_snapshots() && record.is_stored();
+  const bool outdated = gaps != nullptr && gaps->outdates_snapshots();
   if (outdated && !record.narrowed)
     record.narrowed = std::make_unique<NarrowedEntity>(record.stored.state);
   if (!record.narrowed) return;
   const std::size_t states = changes.state && !stores_events ? 1 : 0;
   record.narrowed->widen(changes, record.stored.revision + changes.events.size() + states,
                          stores_events);
-  if (outdated && !changes.erase) changes.state.reset();
+  if (!outdated || changes.erase) return;
+  if (changes.initial && !record.is_stored() && !changes.events.empty()) {
+    // An empty one says that the host could not save it. Then only the snapshot has those values.
+    if (changes.initial->empty()) return;
+    record.stored.state = {record.stored.revision, changes.version, changes.initial};
+    table.write(record, changes.initial->size()).state = record.stored.state;
+  }
+  changes.state.reset();
 }
 
 // Turns the reported view into JSON.
@@ -299,7 +305,7 @@ void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
 void TurnRecorder::write_entity(Record& record, Changes& changes) {
   const Behaviour& behaviour = record.shard.entities.kind.behaviour;
   if (record.narrowed || record.shard.entities.kind.info->releases->has_gaps()) [[unlikely]]
-    widen(record, changes);
+    widen(parts_.table, record, changes);
   if (!changes.erase && has_patch(changes)) {
     if (record.stored.state.data->size() > PatchLog::kSmallState)
       parts_.loader.examine_journal(record);

@@ -20,8 +20,9 @@ enum class Scrutiny : std::uint8_t {
 struct GuardedObject {
   std::atomic<std::uint32_t> callbacks{0};  // of its asks, that have yet to end
   std::atomic<bool> disturbed{false};       // one has run since the state was last examined
-  bool needs_snapshot = false;              // a recovery might begin with another state
   bool keeps_ports = false;                 // which a needless rebuild would fail
+  // Until its first events, if a recovery might begin with another state.
+  std::shared_ptr<const std::string> initial_state;
   std::optional<StateBaseline> baseline;
   std::unique_ptr<std::string> last_method;  // only under Scrutiny::fail
 };

@@ -17,12 +17,13 @@ Port = tuple[int, int]
 
 class Changes:
     __slots__ = ("state", "events", "erase", "tells", "reminders", "replies", "effects",
-                 "passivates", "view", "_size")
+                 "passivates", "view", "initial", "_size")
 
     def __init__(self) -> None:
         self.state: bytes | None = None
         self.erase = False
         self.view: bytes | None = None  # None: unchanged
+        self.initial: bytes | None = None  # see Journal.initial
         # Most turns have none of these, so `add` makes the lists.
         self.events: Sequence[bytes] = ()
         self.tells: Sequence[Any] = ()
@@ -55,6 +56,9 @@ class Changes:
         self.tells = [*earlier.tells, *self.tells]
 
     def encode(self, version: int) -> bytes | None:
+        if self.initial is not None and not self.erase:
+            return wire.pack((version, self.state, self.events, False, self.tells, self.reminders,
+                              self.replies, self.view, self.initial))
         if self.view is not None and not self.erase:
             return wire.pack((version, self.state, self.events, False, self.tells, self.reminders,
                               self.replies, self.view))

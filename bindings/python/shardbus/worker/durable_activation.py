@@ -63,8 +63,7 @@ class DurableActivation(Activation):
             await turn.move_to(THREAD)
         journal.replay(entity, events)
         if journal.has_events and self._empty_at is not None:
-            journal.needs_start = self.kind.initial_states.may_vary(entity, self.context.id,
-                                                                    journal.packed())
+            journal.examine_initial_state(self.context.id)
         await self._activate(turn, entity)
         self.context._holders = Holders(entity, self.kind.state.attributes)
         del entity  # it would pass for background work

@@ -326,7 +326,7 @@ class DurableTurn(Turn):
         # A snapshot must follow the last event of its turn, which may run several times.
         if changes.state or journal.needs_state():
             return self._save_state()
-        if journal.needs_start and changes.events:
+        if journal.initial is not None and changes.events:
             return self._save_start()
         return self._save_view()
 
@@ -364,11 +364,11 @@ class DurableTurn(Turn):
             self.changes.state = None  # a thread has been at work since the turn's last check
 
     async def _save_start(self) -> None:
-        self.context._journal.needs_start = False
         try:
             self._store(await self.result_of(self.subject.kind.state.save(self.subject.entity)))
         except Exception as error:  # the events are valid without it
             LOG.debug("%s: its first snapshot was left out: %r", self.subject, error)
+        self.context._journal.initial = None
         self._save_view()
 
     def _save_view(self) -> None:

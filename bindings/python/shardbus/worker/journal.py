@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 import threading
 from typing import Any
@@ -18,7 +19,7 @@ _IN_PATCHER = b"the patcher has the stored state"
 
 class Journal:
     __slots__ = ("_kind", "_options", "entity", "revision", "_state_revision", "_stored",
-                 "applier", "_patches", "_patcher", "_is_state", "has_events", "needs_start",
+                 "applier", "_patches", "_patcher", "_is_state", "has_events", "initial",
                  "has_saved", "_declared")
 
     def __init__(self, kind: EntityClass, revision: int, state_revision: int,
@@ -30,7 +31,8 @@ class Journal:
         self._options = kind.durability
         self._is_state = kind.durability.persistence == "state"
         self.has_events = kind.has_events
-        self.needs_start = False  # its first events need a snapshot
+        # While its first events need a snapshot: the state before them, if that can be saved.
+        self.initial: bytes | None = None
         self.has_saved = False  # this object has been compared with its stored state
         self.entity: Any = None  # once it is recovered
         self.revision = revision
@@ -77,12 +79,22 @@ class Journal:
     def apply(self, event: object) -> None:
         self._apply(self.entity, event)
 
+    def examine_initial_state(self, entity_id: str) -> None:
+        access, entity, packed = self._kind.state, self.entity, self.packed()
+        if self._kind.initial_states.may_vary(entity, entity_id, packed):
+            self.initial = b""
+            with contextlib.suppress(Exception):  # its first events may complete it
+                if packed is not None:
+                    self.initial = access.codec(entity).encode(entity, access.save(entity))
+
     def needs_state(self) -> bool:
         return (self._is_state
                 or 0 < self._options.snapshot_every <= self.revision - self._state_revision)
 
     def save(self, state: object, changes: Changes) -> None:
-        self.has_saved, self.needs_start = self._is_state, False
+        self.has_saved = self._is_state
+        if self.initial is not None:
+            changes.initial, self.initial = self.initial, None
         if self._patcher:
             return self._save_maps(self._patcher, state, changes)
         # Equal bytes are checked too: what changed may be just what they leave out.

@@ -18,6 +18,7 @@ final class Changes {
   final List<byte[]> effects = new ArrayList<>();
   byte[] state;
   byte[] view;
+  byte[] initial; // the state before a new entity's first events; empty if it could not be saved
   boolean reindex; // the node has asked for the view
   boolean erase;
   boolean passivate;
@@ -113,6 +114,9 @@ final class Changes {
   }
 
   private byte[] encode(int version) {
+    if (initial != null) {
+      return Wire.array(version, state, events, erase, tells, reminders, List.of(), view, initial);
+    }
     if (view != null) {
       return Wire.array(version, state, events, erase, tells, reminders, List.of(), view);
     }

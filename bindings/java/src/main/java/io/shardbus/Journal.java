@@ -15,7 +15,7 @@ final class Journal<E> {
   private byte[] stored; // a state that need not be written again
   private List<InitialStates.Defaults> defaults = List.of();
   private volatile boolean isNew;
-  private boolean needsFirstSnapshot; // because its events alone would not recover it
+  private byte[] initial; // until its first snapshot, if its events alone would not recover it
 
   Journal(Storage<E> storage) {
     this.type = storage.type;
@@ -41,7 +41,8 @@ final class Journal<E> {
     isNew = recovery.at(3).isNil() && recovery.at(4).items().isEmpty();
     if (type.stateType != null) {
       storage.initial.unshare(entity);
-      needsFirstSnapshot = type.eventType != null && isNew && storage.initial.mayVary(entity);
+      boolean varies = type.eventType != null && isNew && storage.initial.mayVary(entity);
+      initial = varies ? trySave(entity) : null;
     }
     if (!recovery.at(3).isNil()) {
       long version = recovery.at(2).number();
@@ -122,8 +123,16 @@ final class Journal<E> {
     }
   }
 
+  private byte[] trySave(E fresh) {
+    try {
+      return storage.writeState(fresh);
+    } catch (RuntimeException e) { // its first events may complete it
+      return new byte[0];
+    }
+  }
+
   boolean isSnapshotDue() {
-    return needsFirstSnapshot || isRegularSnapshotDue();
+    return initial != null || isRegularSnapshotDue();
   }
 
   private boolean isRegularSnapshotDue() {
@@ -140,7 +149,7 @@ final class Journal<E> {
       return save(changes);
     }
     try {
-      return needsFirstSnapshot && !changes.events.isEmpty() ? save(changes) : null;
+      return initial != null && !changes.events.isEmpty() ? save(changes) : null;
     } catch (RuntimeException e) {
       storage.logOnce(Level.WARNING, "its initial state is not stored, so the factory must always "
           + "make the same one: " + e.getMessage());
@@ -160,7 +169,10 @@ final class Journal<E> {
   /** Returns the state, and adds it to the changes unless the node has it. */
   byte[] save(Changes changes) {
     boolean hasEvents = type.eventType != null;
-    needsFirstSnapshot = false;
+    if (initial != null) {
+      changes.initial = initial;
+      initial = null;
+    }
     // Unchanged bytes are checked too, because the change may be in a field that they lack.
     byte[] state = storage.writeState(entity);
     if (hasEvents || !Arrays.equals(state, stored)) {
