@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "runtime/entity/call_request.hpp"
 #include "wire/headers.hpp"
 
 namespace shardbus::runtime {
@@ -67,11 +68,22 @@ bool must_yield(const Work& work, const Letter& letter, const Missing& missing, 
          (letter.kept.asker() != kNoNode || now - other->queued >= other->kept.deadline() - now);
 }
 
+// Whether a stored message is on record, follows one that is not, or has yet to be looked up.
+bool may_be_settled(Work& work, const Letter& letter) {
+  return letter.traits.outbox && work.shard->kind.durable != nullptr && is_repeat(work, letter);
+}
+
 }  // namespace
 
 void ReleaseWaits::wait(Work& work, Letter* letter, const Missing& missing, std::uint64_t host) {
   using Waits = Work::Hints::Waits;
   work.involved = true;
+  if (letter != nullptr && may_be_settled(work, *letter)) {  // this one has been looked up
+    std::unique_ptr<Letter> settled = work.mailbox.take(*letter);
+    (void)entities_.calls.begin(request_of(work, *settled));
+    entities_.table.recycle(std::move(settled));
+    return entities_.table.schedule(work);
+  }
   work.hints.waits = missing.of_data ? Waits::for_version : Waits::for_method;
   note(work, missing);
   if (!missing.of_data) {
@@ -87,7 +99,8 @@ void ReleaseWaits::wait(Work& work, Letter* letter, const Missing& missing, std:
   if (context_.now < work.hints.reviewed + kLastMoment / 4 && !missing.hopeless) return;
   work.hints.reviewed = context_.now;
   refuse(work, work.mailbox.take_if([&](const Letter& one) {
-    return missing.hopeless || (missing.of_data && one.traits.outbox) ||
+    return missing.hopeless ||
+           (missing.of_data && one.traits.outbox && !may_be_settled(work, one)) ||
            is_nearly_late(one, context_.now);
   }),
          missing);
@@ -154,7 +167,12 @@ void ReleaseWaits::refuse(Work& work, Letters late, const Missing& missing) {
   }
   const Status error = Status(missing.expected ? Errc::expired : Errc::recovery_failed, text)
                            .with_cause(kCauseNoRelease);
-  while (!late.empty()) entities_.turns.refuse(late.pop(), ReplyView::of(error));
+  // To an outbox, the cause also proves that its message has not been applied.
+  const ReplyView unproven{error.code(), text, {}};
+  while (!late.empty()) {
+    const bool proves = !may_be_settled(work, *late.front());
+    entities_.turns.refuse(late.pop(), proves ? ReplyView::of(error) : unproven);
+  }
   work.hints.reviewed = {};
   entities_.table.schedule(work);
 }

@@ -52,6 +52,7 @@ struct OutboxLane {
   bool queued = false;
   bool timed_out = false;             // its first message may still be running
   std::uint64_t lacked_release = 0;   // the TypeReleases::generation in which its first message did
+  bool renewed = false;               // see Outbox::renew
   std::set<std::uint64_t> yielded{};  // the ticks that have let other messages pass
   // The rest is for stored tells; see QueueGate.
   bool unreadable = false;

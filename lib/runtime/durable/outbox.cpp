@@ -291,6 +291,8 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   if (sequence == lane->messages.begin()->first) {
     lane->timed_out = code == Errc::timeout;
     const bool lacks = !reply.ok() && reply.cause() == kCauseNoRelease;
+    if (lacks) renew(*lane);
+    if (!lacks && lane->lacked_release != 0) lane->failures = 0;
     lane->lacked_release = lacks ? generation_of_receiver(*lane) : 0;
     if (lacks && let_others_pass(lane)) return queue(lane);
   }
@@ -315,6 +317,26 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
     }
   }
   queue(lane);
+}
+
+// A durable receiver has found no record of the first message, so it has applied none of the lane.
+// Their ages may count from that attempt, and so they outlast a rollback of any length.
+void Outbox::renew(OutboxLane& lane) {
+  const milliseconds retention = context_.config.store.operation_retention;
+  const std::int64_t due = link_.store_time(context_.app_now() - retention / 4);
+  const std::int64_t proven = link_.store_time(context_.app_now() - retention / 10);
+  const store::OutboxMessage& first = lane.messages.begin()->second;
+  if (!catalog_.is_durable(first.type)) return;
+  if (lane.sender.shard.has_queues()) return gate_.renew_releases(lane, due, proven);
+  if (first.created_ms >= due) return;
+  lane.renewed = true;
+  const auto end = std::ranges::find_if(
+      lane.messages, [proven](const auto& one) { return one.second.created_ms >= proven; });
+  for (auto at = lane.messages.begin(); at != end; ++at) unwrite(lane, at->second);
+  for (auto at = lane.messages.begin(); at != end; ++at) {
+    at->second.created_ms = proven;
+    table_.write(lane.sender, bytes_of(at->second)).outbox.push_back(at->second);
+  }
 }
 
 // A reminder that waits for an absent release goes to the back, so that it stops neither the other
@@ -371,7 +393,7 @@ void Outbox::unwrite(OutboxLane& lane, const store::OutboxMessage& message) {
   const std::uint64_t settled =
       sender.shard.has_queues() ? lane.last_sendable : sender.mail->committed_sequence;
   table_.unwrite(sender, message.sequence,
-                 message.sequence > settled || tries_of(message).due_ms != 0);
+                 message.sequence > settled || lane.renewed || tries_of(message).due_ms != 0);
 }
 
 void Outbox::log(std::string_view event, const OutboxLane& lane, std::uint64_t sequence,

@@ -72,6 +72,7 @@ class Outbox {
   bool open_queue(const Lane& lane, std::int64_t oldest_ms);
   void send_round(const Lane& lane, ReceiverWindows::Receiver& receiver);
   void on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply);
+  void renew(OutboxLane& lane);
   bool let_others_pass(const Lane& lane);
   void on_death(const Lane& lane, std::uint64_t sequence);
   void postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries tries, Duration delay);

@@ -90,7 +90,7 @@ Status QueueGate::check_first(const OutboxLane& lane, std::int64_t oldest_ms) co
                                     " has no worker; start one, and redeliver it"};
   }
   constexpr std::uint32_t kRefusalsMax = 16;  // a worker that has only just come gets its chance
-  if (lane.failures < kRefusalsMax) return {};
+  if (lane.failures < kRefusalsMax || lane.lacked_release != 0) return {};
   return {Errc::expired, "it is still refused after 14 days; the log's `outbox.stalled` says why"};
 }
 
@@ -125,6 +125,15 @@ void QueueGate::take_back_releases(OutboxLane& lane) {
   for (auto at = lane.messages.upper_bound(lane.last_in_doubt);
        at != lane.messages.end() && released_at(at->second) != 0; ++at)
     rewrite(lane, at->second, 0);
+}
+
+void QueueGate::renew_releases(OutboxLane& lane, std::int64_t due_ms, std::int64_t proven_ms) {
+  if (released_at(lane.messages.begin()->second) >= due_ms) return;
+  lane.renewed = true;
+  for (auto& [sequence, message] : lane.messages) {
+    if (sequence > lane.last_sendable) break;
+    if (released_at(message) < proven_ms) rewrite(lane, message, proven_ms);
+  }
 }
 
 void QueueGate::rewrite(OutboxLane& lane, store::OutboxMessage& message, std::int64_t released_ms) {

@@ -40,6 +40,8 @@ class QueueGate {
   std::vector<Lane> take_woken();
   // Nothing of the lane may be in flight.
   void take_back_releases(OutboxLane& lane);
+  // If the first release is older than `due_ms`. Nothing was applied before `proven_ms`.
+  void renew_releases(OutboxLane& lane, std::int64_t due_ms, std::int64_t proven_ms);
   [[nodiscard]] bool has_host(std::string_view type) const;
 
  private:

@@ -1,6 +1,7 @@
 #include "runtime/entity/scheduler.hpp"
 
 #include "base/raised.hpp"
+#include "runtime/entity/call_request.hpp"
 #include "runtime/entity/coalescing.hpp"
 #include "runtime/shared/user_code.hpp"
 
@@ -8,23 +9,9 @@ namespace shardbus::runtime {
 
 namespace {
 
-Calls::Request request_of(Work& work, const Letter& letter) {
-  const EntityKind& kind = work.shard->kind;
-  const bool durable = kind.durable != nullptr && letter.traits.kind == LetterTraits::Kind::message;
-  CallHistory* history = nullptr;
-  if (letter.traits.has_operation)
-    history = durable ? &kind.durable->history(work) : kind.history.get();
-  return {work.shard->key(), letter.message(),     letter.caller(),           history,
-          durable,           letter.traits.outbox, &kind.options().redelivery};
-}
-
 // Its attempts are counted, so no other message may share its batch.
 bool runs_alone(const EntityShard& shard, const LetterTraits& traits) {
   return traits.outbox && (traits.suspect || !shard.kind.options().redelivery.empty());
-}
-
-bool is_repeat(Work& work, const Letter& letter) {
-  return letter.traits.has_operation && Calls::is_settled(request_of(work, letter));
 }
 
 bool needs_other_release(const EntityShard& shard, const Letter& letter) {
