@@ -3,6 +3,7 @@
 import itertools
 import pathlib
 import sys
+import time
 
 import pytest
 import shardbus
@@ -80,6 +81,55 @@ def test_an_added_field_survives_a_rollback_and_a_restart(deploy, style, persist
     assert site.read("payments") == {3 if persistence == "events" else 1}
     if persistence == "state":
         assert len(list(site.nodes.client.query("purse", {"payments": 1}))) == len(PURSES)
+
+
+@cases("one-durable", shape=DURABLE)
+def test_views_get_an_added_field_after_each_rollout(deploy):
+    site = Site(deploy(), "define", "events")
+    worker, purses = site.join("first"), [site.purse(one) for one in ids(250, "viewed")]
+
+    def notices():
+        return site.nodes.ctl("releases", "purse").stdout
+
+    def viewed(payments):
+        return len(list(site.nodes.client.query("purse", {"payments": payments})))
+
+    for counted in range(3):  # the first payment precedes the field
+        for ask in [purse.ask_future("add", 1, TIMEOUT) for purse in purses]:
+            ask.result()
+        canary = site.join("next")
+        wait_until(lambda: "miss fields in the views of release 1" in notices())
+        assert "release 1 stores no snapshots" in notices() and viewed(counted) == 0
+        stop(worker)
+        if counted == 2:
+            for node in site.nodes:
+                node.restart()
+            site.alone(canary)
+        wait_until(lambda: "NOTE" not in notices(), "the backfill has ended")
+        assert viewed(counted) == len(purses)
+        worker = site.replace(canary, "first")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("shape", DURABLE)
+def test_stored_messages_wait_for_their_release_beyond_the_retention(deploy):
+    retention = 30
+    site = Site(deploy(f"--operation-retention={retention}s"), "define")
+    canary = site.replace(site.join("first"), "next")
+    site.purse("noted").ask("add", {"amount": 0, "note": "set"}, TIMEOUT)
+    site.replace(canary, "first")
+    for name in ("plain", "noted") * 3:
+        site.purse(name).enqueue("add", {"amount": 10, "reason": "stored"})
+        site.purse("payer").ask("send", {"to": name, "payload": {"amount": 1, "reason": "told"}},
+                                TIMEOUT)
+    for _ in range(2):
+        for node in site.nodes:
+            node.restart()
+        time.sleep(retention / 2)  # the limit that is under test
+    site.join("next")
+    site.nodes.wait_outboxes_empty()
+    assert not site.nodes.dead_letters()
+    assert [site.purse(one).ask("add", 0, TIMEOUT) for one in ("plain", "noted")] == [33, 33]
 
 
 @cases(("three-memory", "define"), shape=sorted(set(SHAPES) - set(DURABLE)), style=STYLES)

@@ -57,6 +57,9 @@ class Purse:
     def remind(self, payload: dict):
         self.ctx.set_reminder("later", 0.01, "add", payload)
 
+    def send(self, to: str, payload: dict):
+        self.ctx.entity("purse", to).tell("add", payload)
+
     def schedule(self, payloads: list[dict]):
         for place, payload in enumerate(payloads):
             self.ctx.set_reminder(str(place), 0.01 * (place + 1), "add", payload)
@@ -107,7 +110,7 @@ def main():
     purse = type("Purse", (Sourced, base) if events else (base,), {})
     if RELEASE == "reduced":
         del Purse.visit
-    options = {"view": PERSISTENCE == "state"}
+    options = {"view": PERSISTENCE != "none"}
     if events:
         options.update(snapshot_every=1, keep_events=0)
     declare = getattr(shardbus, STYLE)("purse", int(SHARDS), persistence=PERSISTENCE, **options)

@@ -67,6 +67,7 @@ std::string render_type_releases(const Json& type, std::int64_t now_ms) {
              (before.is_null() ? "the one before it" : "release " + cell(before)) + ":\n" +
              difference_lines(release);
   }
+  for (const Json& notice : type.at("notices")) notes += "NOTE: " + cell(notice) + "\n";
   for (const Json& wait : type.at("waiting"))
     notes += "WAITING: " + wait_in_words(wait) + "; " + wait_remedy(type, wait) + "\n";
   if (type.at("stored") == false && rows.size() > 1)

@@ -116,6 +116,7 @@ Json joined_type(const std::string& name, const TypeViews& views) {
           {"node", best},
           {"stored", stored},
           {"releases", releases},
+          {"notices", best_view.value("notices", Json::array())},
           {"waiting", joined_waits(views, releases)}};
 }
 

@@ -30,7 +30,8 @@ Result<History> History::decode(std::string_view bytes) {
   History history;
   wire::Cursor in(bytes);
   wire::read_list(in, kReleasesMax, history.releases_, [&](Release& one) {
-    wire::read_array(in, 5, [&] {
+    const bool has_backfill = wire::Cursor(in).array() >= 7;
+    wire::read_array(in, has_backfill ? 7 : 5, [&] {
       one.number = in.narrow<std::uint32_t>();
       one.revision = in.uint();
       one.since_ms = static_cast<std::int64_t>(in.uint());
@@ -38,6 +39,7 @@ Result<History> History::decode(std::string_view bytes) {
       const Result<DescriptionPtr> read = read_description(in.bytes(Description::kBytesMax));
       if (!read) return in.fail();
       one.description = *read;
+      if (has_backfill) one.backfill = Backfill{std::string(in.bytes(bytes.size())), in.boolean()};
     });
   });
   const auto misplaced = [](const Release& a, const Release& b) { return a.number >= b.number; };
@@ -52,12 +54,15 @@ std::string History::encode() const {
   wire::Writer out(bytes);
   out.array(releases_.size());
   for (const Release& one : releases_) {
-    out.array(5);
+    out.array(one.backfill ? 7 : 5);
     out.uint(one.number);
     out.uint(one.revision);
     out.uint(static_cast<std::uint64_t>(std::max<std::int64_t>(one.since_ms, 0)));
     out.boolean(one.retired);
     out.bin(one.description->packed);
+    if (!one.backfill) continue;
+    out.bin(one.backfill->from);
+    out.boolean(one.backfill->done);
   }
   return bytes;
 }
@@ -119,8 +124,8 @@ void History::add(DescriptionPtr description, std::uint64_t revision, std::int64
                   const std::set<std::uint64_t>& running) {
   if (keeps_its_place(*description)) {
     for (Release& one : releases_) {
-      if (one.description->digest == description->digest && std::exchange(one.retired, false))
-        one.revision = revision;
+      if (one.description->digest == description->digest && !may_write(description->digest))
+        one = {one.number, revision, one.since_ms, false, one.description};
     }
     return;
   }
@@ -171,6 +176,12 @@ void History::retire(std::uint64_t digest, std::uint64_t revision) {
   for (Release& one : releases_) {
     if (one.description->digest == digest && !std::exchange(one.retired, true))
       one.revision = revision;
+  }
+}
+
+void History::note_backfill(std::uint64_t digest, std::uint64_t revision, const Backfill& reached) {
+  for (Release& one : releases_) {
+    if (one.description->digest == digest && one.revision == revision) one.backfill = reached;
   }
 }
 

@@ -72,11 +72,15 @@ void TypeReleases::rebuild() {
   for (const Profile& profile : others_.profiles) {
     if (std::ranges::count(running_, profile) == 0) running_.push_back(profile);
   }
-  std::set<std::uint64_t> in_use;
-  for (const Profile& profile : running_) in_use.insert(profile.release);
-  for (const release::DescriptionPtr& own : own_) in_use.insert(own->digest);
-  extend_history(in_use);
-  find_gaps(in_use);
+  extend_history(in_use());
+  find_gaps(in_use());
+}
+
+std::set<std::uint64_t> TypeReleases::in_use() const {
+  std::set<std::uint64_t> digests;
+  for (const Profile& profile : running_) digests.insert(profile.release);
+  for (const release::DescriptionPtr& own : own_) digests.insert(own->digest);
+  return digests;
 }
 
 void TypeReleases::extend_history(const std::set<std::uint64_t>& in_use) {
@@ -86,7 +90,7 @@ void TypeReleases::extend_history(const std::set<std::uint64_t>& in_use) {
     history_.add(one.description, stored_.revision + 1, one.since_ms, in_use);
   held_back_.clear();
   for (const release::DescriptionPtr& own : own_) {
-    const bool is_new = !history_.is_live(own->digest);
+    const bool is_new = !history_.may_write(own->digest);
     if (is_new && refusal(*own).empty()) {
       history_.add(own, stored_.revision + 1, own_since_ms_, in_use);
       unstored_ = true;

@@ -52,6 +52,12 @@ class TypeReleases {
   [[nodiscard]] bool has_unstored() const { return unstored_; }
   // 0 unless it has been read from the store.
   [[nodiscard]] std::uint64_t revision() const { return is_current() ? stored_.revision : 0; }
+  // Whether the history is stored, and every hosting node has read it.
+  [[nodiscard]] bool is_known_to_all() const {
+    return is_current() && !unstored_ && !is_outdated();
+  }
+  // The running releases, and those of this node's leaving hosts.
+  [[nodiscard]] std::set<std::uint64_t> in_use() const;
   // One that runs elsewhere, and that the history lacks; 0 if there is none.
   [[nodiscard]] std::uint64_t unknown_release() const;
 

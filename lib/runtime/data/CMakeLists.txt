@@ -2,4 +2,4 @@ shardbus_module(data HOT data_plane.cpp front_dispatch.cpp front_door.cpp peer_d
   SOURCES cluster_commands.cpp data_inspector.cpp
   front_access.cpp partition_commands.cpp storage.cpp test_controls.cpp unfinished_work.cpp
   enqueue_intake.cpp queue_admin.cpp queue_host.cpp withdrawals.cpp)
-shardbus_module(admin SOURCES release_admin.cpp release_keeper.cpp)
+shardbus_module(admin SOURCES release_admin.cpp release_keeper.cpp view_backfill.cpp)

@@ -8,8 +8,8 @@
 #include "runtime/data/partition_commands.hpp"
 #include "runtime/data/peer_door.hpp"
 #include "runtime/data/queue_host.hpp"
-#include "runtime/data/release_keeper.hpp"
 #include "runtime/data/storage.hpp"
+#include "runtime/data/view_backfill.hpp"
 #include "runtime/watch/watched_entities.hpp"
 
 namespace shardbus::runtime {
@@ -49,6 +49,7 @@ struct DataParts {
   QueueHost queues{context, catalog, links, router, entities};
   ReleaseKeeper release_keeper{context,
                                {catalog, entities, remote.workers(), front, links, router}};
+  ViewBackfill backfill{context, {shards, entities.table, asks, router, release_keeper}};
   std::unique_ptr<Storage> storage{};  // null without a store
   Time born{};
   Standing standing{};

@@ -131,7 +131,10 @@ void DataPlane::tick() {
         parts_.left || parts_.abandoned ? 0 : parts_.regions.claim_stored_shards();
     next_claim_ = parts_.context.now + std::max(kSingletonCheck, shards * kClaimPause);
   }
-  if (!parts_.left && !parts_.abandoned) parts_.queues.tick();
+  if (!parts_.left && !parts_.abandoned) {
+    parts_.queues.tick();
+    parts_.backfill.tick();
+  }
   parts_.remote.tick();
   parts_.waits.tick();
   parts_.watched.tick();
@@ -157,9 +160,12 @@ Time DataPlane::next_deadline() {
        parts_.watchers.next_deadline(), repartitions() ? parts_.context.now : kNever,
        parts_.abandoned ? kNever : parts_.release_keeper.next_deadline(),
        has_singletons_ ? parts_.context.now + kSingletonCheck : kNever});
-  const Time stored =
-      parts_.storage ? std::min(parts_.storage->next_deadline(), std::max(next_claim_, next_tick_))
-                     : kNever;
+  Time stored = kNever;
+  if (parts_.storage) {
+    const Time backfill = parts_.left ? kNever : parts_.backfill.next_deadline();
+    stored = std::min(parts_.storage->next_deadline(),
+                      std::max(std::min(next_claim_, backfill), next_tick_));
+  }
   return std::min(
       {std::max(next, next_tick_), stored, parts_.local.next_wake(), parts_.sessions.next_send(),
        parts_.front.dispatch().next_deadline(),

@@ -83,9 +83,34 @@ void write_release(ReleaseAnswer& out, const TypeReleases& releases, const relea
   out.key("running").boolean(releases.runs(description.digest));
 }
 
+// What a deployment that is not finished costs, although nothing waits.
+std::vector<std::string> release_notices(const TypeReleases& releases, bool remembered) {
+  std::vector<std::string> notices;
+  const std::vector<release::Release>& all = releases.history().releases();
+  for (const release::Release& one : all) {
+    const std::string subject = "release " + std::to_string(one.number);
+    const release::Gaps* const gaps = releases.gaps_of(one.description->digest);
+    if (gaps != nullptr && gaps->outdates_snapshots()) {
+      notices.push_back(subject +
+                        " stores no snapshots, so recovery slows down; finish the "
+                        "rollout, or retire the release that has added to the state");
+    }
+    const auto replaces = [&](const release::Release& other) {
+      const std::uint64_t digest = other.description->digest;
+      return releases.runs(digest) &&
+             plan_backfill(releases.history(), {digest}).writers.contains(one.description->digest);
+    };
+    if (remembered || !releases.is_durable() || std::ranges::none_of(all, replaces)) continue;
+    notices.push_back("queries may miss fields in the views of " + subject +
+                      (one.backfill ? "; they are being written again"
+                                    : "; they are written again after the rollout"));
+  }
+  return notices;
+}
+
 void write_type_releases(ReleaseAnswer& out, DataParts& parts, const std::string& name,
                          const TypeReleases& releases, bool in_detail) {
-  out.map(4);
+  out.map(5);
   out.key("type").str(name);
   out.key("stored").boolean(releases.is_durable());
   out.key("releases").array(releases.history().releases().size());
@@ -100,6 +125,11 @@ void write_type_releases(ReleaseAnswer& out, DataParts& parts, const std::string
     if (!one.retired) before = &one;
   }
   const TypeInfo* const type = parts.catalog.find(name);
+  std::vector<std::string> notices;
+  if (type != nullptr && type->hosted())
+    notices = release_notices(releases, parts.entities.table.kind(*type).behaviour.remember);
+  out.key("notices").array(notices.size());
+  for (const std::string& notice : notices) out.str(notice);
   const ReleaseWaits::Reasons waits =
       type == nullptr ? ReleaseWaits::Reasons{} : parts.waits.reasons(*type);
   out.key("waiting").array(waits.size());

@@ -93,7 +93,7 @@ void ReleaseKeeper::read() {
   store_.read(std::move(types), [this](Result<ReleaseStore::Read> found) {
     next_attempt_ = not_before_ =
         context_.now + (found ? kReleaseRetry : kReleaseRetryAfterFailure);
-    if (!found) return end_retirements(found.error());
+    if (!found) return end_changes(found.error());
     for (auto& [name, stored] : *found) {
       const bool was_unchecked = unchecked_.erase(name) > 0;
       if (!stored) {
@@ -108,16 +108,15 @@ void ReleaseKeeper::read() {
 bool ReleaseKeeper::write() {
   ReleaseStore::Histories changed;
   for (const auto& [name, releases] : parts_.catalog.releases()) {
-    const bool retires = std::ranges::count(retiring_, name, &Retirement::type) > 0;
-    if (!releases.is_current() || (!releases.has_unstored() && !retires)) continue;
+    const bool is_edited = std::ranges::count(changes_, name, &Change::type) > 0;
+    if (!releases.is_current() || (!releases.has_unstored() && !is_edited)) continue;
     changed[name] = {releases.history(), releases.revision()};
   }
   if (changed.empty()) return false;
-  for (Retirement& one : std::exchange(retiring_, {})) {
+  for (Change& one : std::exchange(changes_, {})) {
     const auto found = changed.find(one.type);
-    if (found != changed.end())
-      found->second.history.retire(one.digest, found->second.revision + 1);
-    (found == changed.end() ? retiring_ : being_retired_).push_back(std::move(one));
+    if (found != changed.end()) one.edit(found->second.history, found->second.revision + 1);
+    (found == changed.end() ? changes_ : being_written_).push_back(std::move(one));
   }
   store_.write(changed, [this, changed](const Status& outcome) { on_written(changed, outcome); });
   return true;
@@ -134,11 +133,11 @@ void ReleaseKeeper::on_written(const ReleaseStore::Histories& written, const Sta
       unchecked_.insert(name);
     }
   }
-  for (Retirement& one : std::exchange(being_retired_, {})) {
+  for (Change& one : std::exchange(being_written_, {})) {
     if (outcome.code() == Errc::busy) {
-      retiring_.push_back(std::move(one));
+      changes_.push_back(std::move(one));
     } else {
-      if (outcome) announce_retirement(one.type);
+      if (outcome) announce_change(one.type);
       one.done(outcome);
     }
   }
@@ -147,7 +146,7 @@ void ReleaseKeeper::on_written(const ReleaseStore::Histories& written, const Sta
 }
 
 // Only the hosts of a type gossip its revision, and this node may be none of them.
-void ReleaseKeeper::announce_retirement(const std::string& type) {
+void ReleaseKeeper::announce_change(const std::string& type) {
   for (const NodeInfo& peer : parts_.links.nodes())
     ask(peer.name, "reread_releases", {{"type", type}}, [](const ReplyView& /*reply*/) {});
 }
@@ -167,8 +166,8 @@ void ReleaseKeeper::ask(const std::string& peer, std::string_view method,
   (void)parts_.router.submit_ask(message, context_.now + kPatience, std::move(done));
 }
 
-void ReleaseKeeper::end_retirements(const Status& outcome) {
-  for (const Retirement& one : std::exchange(retiring_, {})) one.done(outcome);
+void ReleaseKeeper::end_changes(const Status& outcome) {
+  for (const Change& one : std::exchange(changes_, {})) one.done(outcome);
 }
 
 // Serving without a stored history is what earlier releases of the node did.
@@ -176,20 +175,28 @@ void ReleaseKeeper::give_up_storing(const std::string& type, const Status& why) 
   context_.listener->log(LogLevel::error, "release.not_stored",
                          "type=" + type + " error=" + why.message());
   parts_.catalog.change_releases(type).keep_in_memory();
-  end_retirements(why);
+  end_changes(why);
 }
 
 void ReleaseKeeper::retire(const std::string& type, std::uint64_t digest,
                            std::function<void(Status)> done) {
-  constexpr std::size_t kRetiringMax = 64;
-  if (retiring_.size() >= kRetiringMax)
-    return done({Errc::busy, "too many releases are being retired"});
   TypeReleases& releases = parts_.catalog.change_releases(type);
   if (!releases.is_durable()) {
     releases.retire_in_memory(digest);
     return done({});
   }
-  retiring_.push_back({type, digest, std::move(done)});
+  const auto edit = [digest](release::History& history, std::uint64_t revision) {
+    history.retire(digest, revision);
+  };
+  change(type, edit, std::move(done));
+}
+
+void ReleaseKeeper::change(const std::string& type, Edit edit, std::function<void(Status)> done) {
+  constexpr std::size_t kChangesMax = 64;
+  if (changes_.size() >= kChangesMax)
+    return done({Errc::busy, "too many releases are being changed"});
+  (void)parts_.catalog.change_releases(type);
+  changes_.push_back({type, std::move(edit), std::move(done)});
   unchecked_.insert(type);
 }
 

@@ -28,11 +28,15 @@ class ReleaseKeeper {
   // The release must not run, and must be one that History::losses_of accepts. `done` gets ok once
   // that is stored, or the store's error.
   void retire(const std::string& type, std::uint64_t digest, std::function<void(Status)> done);
+  // Stores a change of a durable type's history. `edit` gets the latest one and the revision that
+  // it will have, again for each attempt. `done` is as for `retire`.
+  using Edit = std::function<void(release::History&, std::uint64_t)>;
+  void change(const std::string& type, Edit edit, std::function<void(Status)> done);
 
  private:
-  struct Retirement {
+  struct Change {
     std::string type;
-    std::uint64_t digest = 0;
+    Edit edit;
     std::function<void(Status)> done;
   };
 
@@ -41,9 +45,9 @@ class ReleaseKeeper {
   void read();
   bool write();
   void on_written(const ReleaseStore::Histories& written, const Status& outcome);
-  void end_retirements(const Status& outcome);
+  void end_changes(const Status& outcome);
   void give_up_storing(const std::string& type, const Status& why);
-  void announce_retirement(const std::string& type);
+  void announce_change(const std::string& type);
   void ask(const std::string& peer, std::string_view method,
            const std::map<std::string, std::string>& arguments, ReplyCallback done);
   void ask_a_peer();
@@ -52,7 +56,7 @@ class ReleaseKeeper {
   Parts parts_;
   ReleaseStore store_;
   std::set<std::string> unchecked_;  // types whose history is to be read before it is written
-  std::vector<Retirement> retiring_, being_retired_;
+  std::vector<Change> changes_, being_written_;
   Time next_attempt_ = kNever;
   Time not_before_{};
   std::size_t next_peer_ = 0;
