@@ -133,6 +133,9 @@ shardbus_seeds(basic_worker_reads_late --seed 982905064 --seeds 1)
 # In this one every tenth message of a long backlog fails, and is redelivered.
 shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942467 --seeds 1)
 
+# In this one a release is stored while a node joins, and that node cannot read it for a while.
+shardbus_seeds(release_during_join --releases --seed 946689183907 --seeds 1)
+
 # In this one the receiver of such a backlog has too many operation ids to load.
 shardbus_seeds(backlog_with_lookups --refusals --enqueue --versions --seed 485174598 --seeds 1)
 

@@ -122,7 +122,10 @@ class Catalog {
   }
   // Returns whether that has changed anything.
   bool set_stored_releases(const std::string& type, TypeReleases::Stored stored);
-  void begin_reading_releases(const std::string& type) { releases_[type].clear_doubt(); }
+  void begin_reading_releases(const std::string& type) { releases_[type].begin_read(); }
+  void end_reading_releases(const std::string& type, bool succeeded) {
+    if (releases_[type].end_read(succeeded)) release_news_.insert(type);
+  }
   [[nodiscard]] bool has_release_news() const { return !release_news_.empty(); }
   std::set<std::string> take_release_news() { return std::exchange(release_news_, {}); }
   // After the hosts of this node have changed, and with them TypeInfo::workers.

@@ -125,7 +125,7 @@ void TypeReleases::find_gaps(const std::set<std::uint64_t>& in_use) {
 
 bool TypeReleases::is_outdated() const {
   if (!is_durable()) return false;
-  if (doubted_) return true;
+  if (doubted_ || awaits_read()) return true;
   if (!current_) return is_hosted() || others_.newest_revision != 0 || stored_.revision != 0;
   const bool behind = others_.oldest_revision != 0 && others_.oldest_revision < stored_.revision;
   return others_.newest_revision > stored_.revision || (is_hosted() && behind) ||

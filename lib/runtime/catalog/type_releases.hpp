@@ -36,7 +36,18 @@ class TypeReleases {
   bool set_stored(Stored stored, bool current);
   // The store may have a later history, although no node has named its revision.
   void doubt() { doubted_ = true; }
-  void clear_doubt() { doubted_ = false; }
+  // Reads of the store are numbered. This asks for one that has not begun, and gives its number.
+  std::uint64_t demand_read() { return reads_.demanded = reads_.begun + 1; }
+  void begin_read() {
+    doubted_ = false;
+    ++reads_.begun;
+  }
+  // Returns whether anything has waited for it.
+  bool end_read(bool succeeded) {
+    const bool awaited = awaits_read();
+    (succeeded ? reads_.succeeded : reads_.failed) = reads_.begun;
+    return awaited;
+  }
   void on_written(Stored stored);
   // For a history that is not stored: that of a type in memory, or one that the store cannot keep.
   void learn(release::DescriptionPtr description, std::int64_t now_ms);
@@ -49,6 +60,9 @@ class TypeReleases {
   [[nodiscard]] bool is_current() const { return current_ && is_durable(); }
   // Whether the store may have a history that differs from this node's.
   [[nodiscard]] bool is_outdated() const;
+  [[nodiscard]] bool awaits_read() const {
+    return is_durable() && reads_.demanded > reads_.succeeded;
+  }
   [[nodiscard]] bool has_unstored() const { return unstored_; }
   // 0 unless it has been read from the store.
   [[nodiscard]] std::uint64_t revision() const { return is_current() ? stored_.revision : 0; }
@@ -62,6 +76,11 @@ class TypeReleases {
   [[nodiscard]] std::uint64_t unknown_release() const;
 
   // --- for routing ---
+  [[nodiscard]] bool has_read(std::uint64_t number) const { return reads_.succeeded >= number; }
+  // Whether that read has failed, and no node has named a later history.
+  [[nodiscard]] bool may_do_without(std::uint64_t number) const {
+    return reads_.failed >= number && others_.newest_revision <= stored_.revision;
+  }
   [[nodiscard]] const release::History& history() const { return history_; }
   // Why a host of this release is refused; empty if it is not.
   [[nodiscard]] std::string refusal(const release::Description& candidate) const {
@@ -98,6 +117,9 @@ class TypeReleases {
   void find_gaps(const std::set<std::uint64_t>& in_use);
 
   Stored stored_;
+  struct {
+    std::uint64_t demanded = 0, begun = 0, succeeded = 0, failed = 0;
+  } reads_;
   bool current_ = false, durable_ = false, in_memory_ = false, unstored_ = false, sole_ = true,
        doubted_ = false;
   std::vector<Profile> own_profiles_;

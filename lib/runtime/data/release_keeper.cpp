@@ -28,7 +28,10 @@ ReleaseKeeper::ReleaseKeeper(DataContext& context, Parts parts)
 
 void ReleaseKeeper::step() {
   while (parts_.catalog.has_release_news()) {
-    for (const std::string& name : parts_.catalog.take_release_news()) apply(name);
+    for (const std::string& name : parts_.catalog.take_release_news()) {
+      apply(name);
+      if (!read_failed_ && parts_.catalog.releases().at(name).awaits_read()) not_before_ = {};
+    }
     next_attempt_ = std::max(context_.now, not_before_);
   }
   if (next_attempt_ > context_.now) return;
@@ -90,7 +93,12 @@ void ReleaseKeeper::read() {
   }
   if (types.empty()) return;
   for (const std::string& type : types) parts_.catalog.begin_reading_releases(type);
-  store_.read(std::move(types), [this](Result<ReleaseStore::Read> found) {
+  store_.read(types, [this, types](Result<ReleaseStore::Read> found) {
+    read_failed_ = !found;
+    for (const std::string& type : types) {
+      if (!found || found->contains(type))
+        parts_.catalog.end_reading_releases(type, found.has_value());
+    }
     next_attempt_ = not_before_ =
         context_.now + (found ? kReleaseRetry : kReleaseRetryAfterFailure);
     if (!found) return end_changes(found.error());
@@ -102,6 +110,9 @@ void ReleaseKeeper::read() {
         not_before_ = {};
       }
     }
+    const auto is_awaited = [](const auto& one) { return one.second.awaits_read(); };
+    if (std::ranges::any_of(parts_.catalog.releases(), is_awaited))
+      next_attempt_ = not_before_ = {};
   });
 }
 

@@ -60,7 +60,7 @@ class ReleaseKeeper {
   Time next_attempt_ = kNever;
   Time not_before_{};
   std::size_t next_peer_ = 0;
-  bool asking_ = false;
+  bool asking_ = false, read_failed_ = false;
 };
 
 }  // namespace shardbus::runtime

@@ -39,6 +39,7 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
                                Outbox::Ask ask)
     : context_(entities.context),
       entities_(entities),
+      catalog_(catalog),
       link_(context_, entities_.table.completions()),
       table_(context_, entities_.outputs, entities_.tracer,
              link_.store().describe().several_writers),
@@ -189,10 +190,27 @@ void DurableRuntime::release_sends(EntityShard& shard, std::string_view id, bool
           : send(false);
 }
 
+// An earlier owner may have run a release without waiting for this node, if it did not know it as a
+// host. So the history is read again after the grant. That is in the first database, whose outage
+// must not stop the shards of the others.
+[[gnu::cold, gnu::noinline]] bool DurableRuntime::check_releases(DurableShard& shard) {
+  const TypeReleases& releases = *shard.entities.kind.info->releases;
+  // A first host with a description has the history read before it serves.
+  shard.knows_releases = shard.epoch == 1 || !releases.is_current();
+  if (shard.knows_releases) return true;
+  if (shard.awaited_read == 0)
+    shard.awaited_read = catalog_.change_releases(shard.type()).demand_read();
+  shard.knows_releases = releases.has_read(shard.awaited_read) ||
+                         (shard.database != 0 && releases.may_do_without(shard.awaited_read));
+  return shard.knows_releases;
+}
+
 Pause DurableRuntime::check(EntityShard& shard) {
   DurableShard& durable = table_.shard(shard);
-  if (durable.serves() && !abandoned_)
+  if (durable.serves() && !abandoned_) {
+    if (!durable.knows_releases && !check_releases(durable)) return Pause::no_store;
     return table_.full(durable.database) ? Pause::no_credit : Pause::none;
+  }
   if (shard.mode != EntityShard::Mode::moving) leases_.want(durable);
   return Pause::no_store;
 }

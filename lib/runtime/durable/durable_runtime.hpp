@@ -80,6 +80,7 @@ class DurableRuntime final : public DurablePort {
   [[nodiscard]] Loader::Parts read_parts() {
     return {entities_, link_, table_, leases_, outbox_, reminders_};
   }
+  bool check_releases(DurableShard& shard);
   void release_sends(EntityShard& shard, std::string_view id, bool saved);
   void add_databases();
   void release_when_idle();
@@ -87,6 +88,7 @@ class DurableRuntime final : public DurablePort {
   // Each part uses only those above it.
   DataContext& context_;
   EntityRuntime& entities_;
+  Catalog& catalog_;
   StoreLink link_;
   DurableTable table_;
   Outbox outbox_;

@@ -170,15 +170,17 @@ struct DurableShard {
   [[nodiscard]] bool serves() const { return epoch != 0 && !releasing; }
 
   EntityShard& entities;
-  std::uint32_t number = 0;    // in the store; a split or merge changes it between leases
-  std::uint64_t epoch = 0;     // 0: no lease
-  std::uint64_t owner = 0;     // this node, once it has had a lease
-  store::Timeline timeline;    // of the lease
-  Time confirmed_until{};      // the lease has surely not expired before this
-  Time valid_until{};          // for reads from memory
-  std::uint32_t database = 0;  // of its lease, or of the last attempt to get one
-  bool following = false;      // that database refused the lease; the shard may have moved
-  bool passed_over = false;    // its open batch had to wait, and is in no queue
+  std::uint32_t number = 0;        // in the store; a split or merge changes it between leases
+  std::uint64_t epoch = 0;         // 0: no lease
+  std::uint64_t owner = 0;         // this node, once it has had a lease
+  store::Timeline timeline;        // of the lease
+  Time confirmed_until{};          // the lease has surely not expired before this
+  Time valid_until{};              // for reads from memory
+  std::uint32_t database = 0;      // of its lease, or of the last attempt to get one
+  bool following = false;          // that database refused the lease; the shard may have moved
+  bool passed_over = false;        // its open batch had to wait, and is in no queue
+  bool knows_releases = false;     // under this lease; see DurableRuntime::check_releases
+  std::uint64_t awaited_read = 0;  // for that
   bool wanted = false;
   bool acquiring = false;
   bool releasing = false;
