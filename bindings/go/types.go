@@ -300,6 +300,7 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 		k.indexes = append(k.indexes, append([]string{}, fields...)) // an array even if it is nil
 	}
 	if own.OnActivate != nil {
+		k.behaviour["activation_hook"] = true
 		k.onActivate = func(ctx context.Context, turn *turn) error {
 			return own.OnActivate(ctx, entityOf[S](turn))
 		}

@@ -153,8 +153,8 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
     out.durability.keep_events = static_cast<std::int64_t>(in.uint());
   } else if (key == "view") {
     out.view = in.boolean();
-  } else if (key == "deactivation_hook") {
-    out.deactivation_hook = in.boolean();
+  } else if (key == "activation_hook" || key == "deactivation_hook") {
+    (key == "activation_hook" ? out.activation_hook : out.deactivation_hook) = in.boolean();
   } else if (key == "remember") {
     out.remember = in.boolean();
   } else if (key == "singletons") {
@@ -184,7 +184,7 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0) +
           (behaviour.view ? 1 : 0) + (options.max_concurrency > 0 ? 1 : 0) +
           (behaviour.deactivation_hook ? 1 : 0) + (behaviour.description.empty() ? 0 : 1) +
-          deployment_keys(behaviour));
+          (behaviour.activation_hook ? 1 : 0) + deployment_keys(behaviour));
   if (!behaviour.description.empty()) {
     out.str("description");
     out.bin(behaviour.description);
@@ -204,6 +204,10 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   }
   if (behaviour.view) {
     out.str("view");
+    out.boolean(true);
+  }
+  if (behaviour.activation_hook) {
+    out.str("activation_hook");
     out.boolean(true);
   }
   if (behaviour.deactivation_hook) {

@@ -110,6 +110,29 @@ def test_views_get_an_added_field_after_each_rollout(deploy):
         worker = site.replace(canary, "first")
 
 
+@cases("one-durable", shape=("one-durable",))
+def test_a_backfill_passes_an_entity_that_fails_and_returns_to_it(deploy):
+    site = Site(deploy(), "define", "events")
+    old, fault = site.join("first"), site.nodes.folder / f"unviewable-{PURSES[0]}"
+    site.each("add", 1)
+    fault.touch()
+    site.replace(old, "next")
+    wait_until(lambda: "view.backfill_failed" in site.nodes.log())
+    assert len(list(site.nodes.client.query("purse", {"payments": 0}))) == len(PURSES) - 1
+    assert "being written again" in site.nodes.ctl("releases", "purse").stdout
+    fault.unlink()
+    wait_until(lambda: "NOTE" not in site.nodes.ctl("releases", "purse").stdout)
+    assert len(list(site.nodes.client.query("purse", {"payments": 0}))) == len(PURSES)
+
+
+@cases("one-durable", shape=("one-durable",))
+def test_a_type_with_a_hook_is_left_for_the_operator_to_reindex(deploy):
+    site = Site(deploy(), "define", "events")
+    (site.nodes.folder / "hooked").touch()
+    site.replace(site.join("first"), "next")
+    assert "run `shardbusctl reindex`" in site.nodes.ctl("releases", "purse").stdout
+
+
 @pytest.mark.full
 @pytest.mark.parametrize("shape", DURABLE)
 def test_stored_messages_wait_for_their_release_beyond_the_retention(deploy):

@@ -65,6 +65,7 @@ class Purse:
             self.ctx.set_reminder(str(place), 0.01 * (place + 1), "add", payload)
 
     def view(self) -> State:
+        assert not pathlib.Path(f"unviewable-{self.ctx.id}").exists()
         return self.state
 
     def visit(self):
@@ -108,6 +109,8 @@ def main():
     events = PERSISTENCE == "events"
     base = Next if RELEASE == "next" else Purse
     purse = type("Purse", (Sourced, base) if events else (base,), {})
+    if pathlib.Path("hooked").exists():
+        purse.start = shardbus.on_activate(lambda self: None)
     if RELEASE == "reduced":
         del Purse.visit
     options = {"view": PERSISTENCE != "none"}

@@ -159,6 +159,7 @@ export class EntityType<Methods = unknown, View = unknown> {
       handlers: this.handlers.size <= LISTED_METHODS ? [...this.handlers.keys()] : undefined,
       redelivery,
       on_dead_letter: hookShape && DEAD_LETTER_METHOD,
+      activation_hook: definition.onActivate && true,
       deactivation_hook: definition.onDeactivate && true,
     };
     this.hosted = [name, this.shards, ...placementOf(definition)];

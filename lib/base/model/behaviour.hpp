@@ -32,6 +32,7 @@ struct Behaviour {
   bool view = false;
   bool deactivation_hook = false;
   std::string description{};  // packed; see lib/wire/RELEASES.md
+  bool activation_hook = false;
 
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };

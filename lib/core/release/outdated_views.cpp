@@ -3,6 +3,17 @@
 #include <algorithm>
 
 namespace shardbus::release {
+namespace {
+
+bool could_load_rewritten(const Description& former, const Description& host) {
+  return former.version == host.version &&
+         (host.persistence == Persistence::events ||
+          std::ranges::none_of(differences(former, host), [](const Difference& one) {
+            return one.part == Difference::Part::state && one.effect >= Difference::Effect::routed;
+          }));
+}
+
+}  // namespace
 
 bool outdates_views(const Description& reader, const Description& writer) {
   if (reader.view.kind == Shape::Kind::any) return false;
@@ -19,8 +30,8 @@ BackfillPlan plan_backfill(const History& history, const std::set<std::uint64_t>
     const auto replaces = [&](std::uint64_t digest) {
       const Release* const host = history.find(digest);
       return host != nullptr && host->description->defined &&
-             host->description->version == writer.version &&
-             outdates_views(*host->description, writer);
+             outdates_views(*host->description, writer) &&
+             (one.retired || could_load_rewritten(writer, *host->description));
     };
     const Backfill reached = one.backfill.value_or(Backfill{});
     if (reached.done || running.empty() || !std::ranges::all_of(running, replaces)) continue;

@@ -18,8 +18,8 @@ struct BackfillPlan {
   friend bool operator==(const BackfillPlan&, const BackfillPlan&) = default;
 };
 
-// It has no writers unless all running releases are defined ones. A release of another version is
-// never one, because a backfill could upgrade its entities, and so prevent a rollback.
+// It has no writers unless all running releases are defined ones. A backfill may store a state in
+// its new form, so a release that could not load that becomes a writer only when it is retired.
 BackfillPlan plan_backfill(const History& history, const std::set<std::uint64_t>& running);
 
 }  // namespace shardbus::release

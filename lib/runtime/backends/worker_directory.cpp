@@ -114,6 +114,7 @@ void WorkerDirectory::configure(const TypeInfo& type) {
     add_missing(merged.methods, other.methods, &MethodOptions::name);
     add_missing(merged.lifecycle.redelivery, other.lifecycle.redelivery, &Redelivery::method);
     merged.view |= other.view;
+    merged.activation_hook |= other.activation_hook;
     merged.deactivation_hook |= other.deactivation_hook;
     std::string& hook = merged.lifecycle.on_dead_letter;
     if (hook.empty()) hook = other.lifecycle.on_dead_letter;
@@ -121,6 +122,7 @@ void WorkerDirectory::configure(const TypeInfo& type) {
   merged.version = 0;
   merged.handlers.reset();
   merged.description.clear();
+  kind.worker_activation_hook = std::exchange(merged.activation_hook, false);
   kind.worker_hooks = std::exchange(merged.deactivation_hook, false);
   entities_.activations.configure(kind, std::move(merged));
   for (Worker* const host : hosts) {

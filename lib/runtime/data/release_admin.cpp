@@ -83,8 +83,26 @@ void write_release(ReleaseAnswer& out, const TypeReleases& releases, const relea
   out.key("running").boolean(releases.runs(description.digest));
 }
 
+// Null unless the views that `writer` has stored lack something of a running release.
+const char* remedy_for_views(const TypeReleases& releases, const release::Release& writer,
+                             bool backfills) {
+  const char* remedy = nullptr;
+  if (!releases.is_durable() || (writer.backfill && writer.backfill->done)) return remedy;
+  for (const release::Release& host : releases.history().releases()) {
+    const std::uint64_t digest = host.description->digest;
+    if (!releases.runs(digest) || !outdates_views(*host.description, *writer.description)) continue;
+    if (backfills &&
+        plan_backfill(releases.history(), {digest}).writers.contains(writer.description->digest))
+      return writer.backfill ? "they are being written again"
+                             : "they are written again after the rollout";
+    if (!writer.retired)
+      remedy = "after the rollout, run `shardbusctl reindex` and retire that release";
+  }
+  return remedy;
+}
+
 // What a deployment that is not finished costs, although nothing waits.
-std::vector<std::string> release_notices(const TypeReleases& releases, bool remembered) {
+std::vector<std::string> release_notices(const TypeReleases& releases, bool backfills) {
   std::vector<std::string> notices;
   const std::vector<release::Release>& all = releases.history().releases();
   for (const release::Release& one : all) {
@@ -95,15 +113,8 @@ std::vector<std::string> release_notices(const TypeReleases& releases, bool reme
                         " stores no snapshots, so recovery slows down; finish the "
                         "rollout, or retire the release that has added to the state");
     }
-    const auto replaces = [&](const release::Release& other) {
-      const std::uint64_t digest = other.description->digest;
-      return releases.runs(digest) &&
-             plan_backfill(releases.history(), {digest}).writers.contains(one.description->digest);
-    };
-    if (remembered || !releases.is_durable() || std::ranges::none_of(all, replaces)) continue;
-    notices.push_back("queries may miss fields in the views of " + subject +
-                      (one.backfill ? "; they are being written again"
-                                    : "; they are written again after the rollout"));
+    if (const char* const remedy = remedy_for_views(releases, one, backfills))
+      notices.push_back("queries may miss fields in the views of " + subject + "; " + remedy);
   }
   return notices;
 }
@@ -127,7 +138,7 @@ void write_type_releases(ReleaseAnswer& out, DataParts& parts, const std::string
   const TypeInfo* const type = parts.catalog.find(name);
   std::vector<std::string> notices;
   if (type != nullptr && type->hosted())
-    notices = release_notices(releases, parts.entities.table.kind(*type).behaviour.remember);
+    notices = release_notices(releases, ViewBackfill::suits(parts.entities.table.kind(*type)));
   out.key("notices").array(notices.size());
   for (const std::string& notice : notices) out.str(notice);
   const ReleaseWaits::Reasons waits =

@@ -20,6 +20,12 @@ class ViewBackfill {
   };
   ViewBackfill(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 
+  // An activation must leave no trace, so only an operator may reindex the other types.
+  static bool suits(const EntityKind& kind) {
+    return !kind.behaviour.hooks && !kind.worker_hooks && !kind.worker_activation_hook &&
+           !kind.behaviour.remember;
+  }
+
   void tick() {
     if (next_look_ <= context_.now) look();
   }
@@ -30,10 +36,11 @@ class ViewBackfill {
   struct Job {
     std::string type;
     release::BackfillPlan plan;
-    release::Backfill reached{};     // once `ids` are written
-    std::vector<std::string> ids{};  // of one page
+    release::Backfill scanned{};
+    std::set<std::string> failed{};  // no stored progress passes these
     std::size_t open = 0;            // calls to the store or to entities
-    Time not_before{}, save_at{};
+    std::uint32_t retries = 0;
+    Time not_before{}, retry_at{}, save_at{};
   };
   struct OfType {
     std::uint64_t generation = 0;  // of its releases
@@ -45,7 +52,7 @@ class ViewBackfill {
   void plan(const TypeInfo& type, OfType& state) const;
   void advance(const TypeInfo& type, OfType& state);
   void read_page(const std::shared_ptr<Job>& job);
-  void write_views(const std::shared_ptr<Job>& job);
+  void write_view(const std::shared_ptr<Job>& job, const std::string& id);
   void save(const std::shared_ptr<Job>& job);
 
   DataContext& context_;

@@ -132,8 +132,9 @@ struct EntityKind {
   bool routes = false;        // it is local, and a message may need a node with another release
   bool mixed_flags = false;   // its workers differ in the options of a method
   bool worker_hooks = false;  // one of its workers has declared a deactivation hook
-  bool owes_hooks = false;    // the node has left, and deactivates its entities before it stops
-  bool congested = false;     // see LoadShedder
+  bool worker_activation_hook = false;  // likewise
+  bool owes_hooks = false;  // the node has left, and deactivates its entities before it stops
+  bool congested = false;   // see LoadShedder
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;

@@ -66,6 +66,8 @@ def _behaviour_of(kind: EntityClass) -> dict[str, Any]:
     keys = dict(kind.behaviour)
     if kind.durable:
         keys["version"] = kind.version
+    if kind.on_activate:
+        keys["activation_hook"] = True
     if kind.on_deactivate:
         keys["deactivation_hook"] = True
     if (handlers := _handlers(kind)) is not None:

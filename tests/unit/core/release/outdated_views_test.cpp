@@ -35,6 +35,18 @@ TEST_F(ViewBackfills, LeaveOtherVersionsAndOlderDeclarationsAlone) {
   }
 }
 
+TEST_F(ViewBackfills, WaitForTheRetirementOfAReleaseThatTheyCouldStrand) {
+  const auto listing = [](const std::string& fields) {
+    return R"("defined": true, "state": ["list", ["record", "Line", [)" + fields + "]]]";
+  };
+  narrow = viewing(R"(["a", "int", false])", listing(""));
+  wide = viewing(kTwo, listing(R"(["tag", "str", true])"));
+  history = history_of({narrow, wide});
+  EXPECT_TRUE(plan().writers.empty());
+  history.retire(narrow->digest, 2);
+  EXPECT_TRUE(plan().writers.contains(narrow->digest));
+}
+
 TEST_F(ViewBackfills, ContinueWhereTheStoredHistorySays) {
   history.note_backfill(narrow->digest, 1, {"m"});
   history = History::decode(history.encode()).value();

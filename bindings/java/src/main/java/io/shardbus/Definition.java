@@ -90,6 +90,9 @@ final class Definition<E> {
     keys.put("on_failure", restarts ? 1 : 0);
     keys.put("max_concurrency", maxConcurrency);
     keys.put("version", version);
+    if (onActivate != null) {
+      keys.put("activation_hook", true);
+    }
     if (onDeactivate != null) {
       keys.put("deactivation_hook", true);
     }
