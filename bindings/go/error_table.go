@@ -182,6 +182,14 @@ const ErrRejected Code = 44
 // the caller cancelled the ask.
 const ErrCancelled Code = 45
 
+// ErrHistoryExpired is the error history_expired:
+// the events at this position were trimmed or erased.
+const ErrHistoryExpired Code = 46
+
+// ErrHistoryChanged is the error history_changed:
+// the position is not part of the entity's history.
+const ErrHistoryChanged Code = 47
+
 func (c Code) info() (name, retry string, mayHaveHappened bool) {
 	switch c {
 	case ErrTimeout:
@@ -274,6 +282,10 @@ func (c Code) info() (name, retry string, mayHaveHappened bool) {
 		return "rejected", "no", false
 	case ErrCancelled:
 		return "cancelled", "no", true
+	case ErrHistoryExpired:
+		return "history_expired", "no", false
+	case ErrHistoryChanged:
+		return "history_changed", "no", false
 	}
 	return "", "no", true
 }

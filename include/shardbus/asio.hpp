@@ -129,19 +129,32 @@ auto async_enqueue(const TypedRef<T>& entity, const M& message, Token&& token) {
   return async_enqueue(entity, message, kDefaultAskTimeout, std::forward<Token>(token));
 }
 
+namespace detail {
+
+template <class Value, class Source, class Token>
+auto initiate_next(Source& source, Token& token) {
+  const auto start = [&source](auto handler) {
+    if (auto slot = net::get_associated_cancellation_slot(handler); slot.is_connected()) {
+      slot.assign([&source](net::cancellation_type type) {
+        if (!!(type & net::cancellation_type::terminal)) source.close();
+      });
+    }
+    source.next(post_result<Value>(std::move(handler)));
+  };
+  return net::async_initiate<Token, void(Result<Value>)>(start, token);
+}
+
+}  // namespace detail
+
 // As Watch::next. The watch must outlive the operation. A terminal cancellation closes it.
 template <class R, class Token>
 auto async_next(Watch<R>& watch, Token&& token) {
-  namespace net = detail::net;
-  const auto start = [&watch](auto handler) {
-    if (auto slot = net::get_associated_cancellation_slot(handler); slot.is_connected()) {
-      slot.assign([&watch](net::cancellation_type type) {
-        if (!!(type & net::cancellation_type::terminal)) watch.close();
-      });
-    }
-    watch.next(detail::post_result<R>(std::move(handler)));
-  };
-  return net::async_initiate<Token, void(Result<R>)>(start, token);
+  return detail::initiate_next<R, Watch<R>, Token>(watch, token);
+}
+// Likewise for a follower.
+template <class E, class Token>
+auto async_next(Follower<E>& follower, Token&& token) {
+  return detail::initiate_next<CommittedEvent<E>, Follower<E>, Token>(follower, token);
 }
 
 }  // namespace shardbus

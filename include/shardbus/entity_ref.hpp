@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "shardbus/codec.hpp"
+#include "shardbus/follower.hpp"
 #include "shardbus/message.hpp"
 #include "shardbus/rejected.hpp"
 #include "shardbus/retry.hpp"
@@ -185,6 +186,19 @@ class EntityRef {
   template <class R, class M = msgpack::type::nil_t>
   [[nodiscard]] Watch<R> watch(std::string_view method, const M& message = {}) const {
     return Watch<R>(RawWatch(via_, {type_, id_, method, pack(message)}));
+  }
+
+  // The committed events after a position: `for (const auto& one : room.follow<Posted>())`.
+  template <class E>
+  [[nodiscard]] Follower<E> follow(const EventPosition& after = 0) const {
+    return Follower<E>(RawFollower(via_, type_, id_, after));
+  }
+  // One page of them, such as `room.history<Posted>({.before = "now", .limit = 50})`. It may be
+  // shorter than its limit, and only an empty one is the last. It blocks. Errors: as a Follower's.
+  template <class E>
+  Result<std::vector<CommittedEvent<E>>> history(const HistoryQuery& query = {},
+                                                 milliseconds timeout = kDefaultAskTimeout) const {
+    return detail::decode_events<E>(detail::read_history(via_, type_, id_, query, timeout));
   }
 
   // The same address, for one operation: the entity handles the first message with this id, and a

@@ -202,6 +202,17 @@ class TypedRef {
                                                                  C::checked(message));
   }
 
+  // These two are as in EntityRef.
+  template <class E>
+  [[nodiscard]] Follower<E> follow(const EventPosition& after = 0) const {
+    return entity_.template follow<E>(after);
+  }
+  template <class E>
+  Result<std::vector<CommittedEvent<E>>> history(const HistoryQuery& query = {},
+                                                 milliseconds timeout = kDefaultAskTimeout) const {
+    return entity_.template history<E>(query, timeout);
+  }
+
   [[nodiscard]] TypedRef with_operation(std::string operation) const {
     return TypedRef(entity_.with_operation(std::move(operation)));
   }

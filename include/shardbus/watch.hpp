@@ -41,6 +41,27 @@ class SHARDBUS_EXPORT RawWatch {
   std::shared_ptr<Impl> impl_;
 };
 
+namespace detail {
+
+// Yields each `source.next()`, and ends after the first error.
+template <class Source, class Item>
+class NextIterator {
+ public:
+  explicit NextIterator(Source& source) : source_(&source), value_(source.next()) {}
+  const Item& operator*() const { return *value_; }
+  NextIterator& operator++() {
+    *value_ ? void(value_.emplace(source_->next())) : value_.reset();
+    return *this;
+  }
+  bool operator==(std::default_sentinel_t /*end*/) const { return !value_; }
+
+ private:
+  Source* source_;
+  std::optional<Item> value_;
+};
+
+}  // namespace detail
+
 // Made by EntityRef::watch. It is a RawWatch that decodes its values, and so can also give
 // decode_failed. A range `for` yields each `Result<R>`, and ends after the first error.
 template <class R>
@@ -60,20 +81,7 @@ class Watch {
   }
   void close() { raw_.close(); }
 
-  class Iterator {
-   public:
-    explicit Iterator(Watch& watch) : watch_(&watch), value_(watch.next()) {}
-    const Result<R>& operator*() const { return *value_; }
-    Iterator& operator++() {
-      *value_ ? void(value_.emplace(watch_->next())) : value_.reset();
-      return *this;
-    }
-    bool operator==(std::default_sentinel_t /*end*/) const { return !value_; }
-
-   private:
-    Watch* watch_;
-    std::optional<Result<R>> value_;
-  };
+  using Iterator = detail::NextIterator<Watch, Result<R>>;
   Iterator begin() { return Iterator(*this); }
   [[nodiscard]] std::default_sentinel_t end() const { return {}; }
 

@@ -3,7 +3,7 @@ shardbus_module(node HOT reply_port.cpp
   address.cpp condition_text.cpp
   client.cpp codec.cpp enqueue.cpp entity.cpp node.cpp testing.cpp trace.cpp traffic.cpp
   control.cpp events.cpp retried_ask.cpp retry.cpp retry_slot.cpp security.cpp tell_wait.cpp
-  define.cpp nil_refusal.cpp)
+  define.cpp follower.cpp nil_refusal.cpp)
 shardbus_module(node SOURCES describe/json.cpp describe/outline.cpp describe/shape_writer.cpp
   describe/type_description.cpp)
 shardbus_module(admin SOURCES admin_client.cpp)

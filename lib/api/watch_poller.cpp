@@ -18,6 +18,10 @@ void WatchPoller::next(ReplyCallback done) {
 }
 
 void WatchPoller::on_reply(const ReplyView& reply, ReplyCallback done) {
+  if (reply.error == Errc::invalid_argument && reply.cause() == wire::kCauseReservedWatch &&
+      wire::parse_watch_request(
+          wire::packed(wire::WatchRequest{read_.type, read_.method, read_.payload})))
+    return done({Errc::version_mismatch, "the node is older than 0.4.0; upgrade it to follow", {}});
   if (reply.error == Errc::no_such_type) {
     if (reply.cause() != wire::kCauseNoWatches) return done(reply);
     return done({Errc::version_mismatch, "the node is older than 0.3.0; upgrade it to watch", {}});

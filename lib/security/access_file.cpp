@@ -147,6 +147,8 @@ class PolicyReader {
         read_types(value, "host", rights->host);
       } else if (key == "query") {
         read_types(value, "query", rights->query);
+      } else if (key == "follow") {
+        read_types(value, "follow", rights->follow);
       } else if (key == "monitor" || key == "admin") {
         if (!value.is_boolean()) fault(value, std::string(key.str()) + " must be true or false");
         (key == "admin" ? rights->admin : rights->monitor) = value.value_or(false);
@@ -157,7 +159,7 @@ class PolicyReader {
                          R"(; quote a name that has a dot, as in [clients."shop.web"])");
       } else {
         fault(value, "unknown key " + quote(key) + " of client " + quote(rights->name) +
-                         "; known: keys, call, host, monitor, admin, rate, query, tokens");
+                         "; known: keys, call, host, monitor, admin, rate, query, tokens, follow");
       }
     }
     rights->monitor = rights->monitor || rights->admin;

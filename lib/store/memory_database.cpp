@@ -247,6 +247,17 @@ std::vector<Event> MemoryDatabase::events(const EntityKey& key, std::uint64_t af
   return page;
 }
 
+JournalSlice MemoryDatabase::journal(const JournalRange& range) {
+  const MemoryEntity& entity = entity_of(range.entity.type, range.entity.id);
+  JournalSlice slice{entity.revision, entity.state.data != nullptr};
+  if (range.lowest > range.highest) return slice;
+  auto low = entity.events.lower_bound(range.lowest);
+  auto high = entity.events.upper_bound(range.highest);
+  for (std::size_t bytes = 0; low != high && range.takes_more(slice.events.size(), bytes);)
+    bytes += slice.events.emplace_back((range.backwards ? --high : low++)->second).data.size();
+  return slice;
+}
+
 std::vector<DeadLetter> MemoryDatabase::dead_letters(std::uint64_t after_number,
                                                      std::uint32_t limit) {
   std::vector<DeadLetter> page;

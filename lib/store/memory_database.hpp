@@ -82,6 +82,7 @@ class MemoryDatabase : public Session {
                             std::uint32_t limit) override;
   std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override;
   std::uint64_t remove_dead_letters(std::uint64_t to_number) override;
+  JournalSlice journal(const JournalRange& range) override;
   Scrubbed scrub(const Scrub& what) override;
   std::uint64_t remove_listed_dead_letters(const std::vector<std::uint64_t>& numbers) override;
   std::vector<TypeSummary> summarize() override;

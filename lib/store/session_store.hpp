@@ -53,7 +53,8 @@ std::shared_ptr<RememberStore> remember_through(SubmitCall submit);
 class SessionStore : public Store,
                      public DeadLetterRemover,
                      public EntityScrubber,
-                     public IndexStore {
+                     public IndexStore,
+                     public JournalReader {
  public:
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;
@@ -65,6 +66,8 @@ class SessionStore : public Store,
   void find_due(DueQuery query, Done<std::vector<std::string>> done) override;
   void events(EntityKey key, std::uint64_t after_revision, std::uint32_t limit,
               Done<std::vector<Event>> done) override;
+  void read_journals(std::vector<JournalRange> ranges,
+                     Done<std::vector<JournalSlice>> done) override;
   void dead_letters(std::uint64_t after_number, std::uint32_t limit,
                     Done<std::vector<DeadLetter>> done) override;
   void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override;

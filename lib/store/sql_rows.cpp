@@ -109,6 +109,11 @@ Event read_event(const SqlRow& row) {
   return unverified_event(row);
 }
 
+void add_event(const SqlRow& row, JournalSlice& slice) {
+  if (slice.fault) slice.fault = verify_record(row, "event");
+  slice.events.push_back(unverified_event(row));
+}
+
 DeadLetter read_dead_letter(const SqlRow& row) {
   return {.message = read_outbox_message(row),
           .code = static_cast<Errc>(row.i64(3)),

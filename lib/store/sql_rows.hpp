@@ -3,6 +3,7 @@
 
 #include <concepts>
 
+#include "base/model/journal.hpp"
 #include "store/session.hpp"
 
 namespace shardbus::store {
@@ -84,6 +85,8 @@ void finish_entity(StoredEntity& entity);
 
 // The first six columns of an event part. Throws ResultError (store_corrupt).
 Event read_event(const SqlRow& row);
+// Likewise, but a damaged one is the slice's fault.
+void add_event(const SqlRow& row, JournalSlice& slice);
 // Like an outbox part whose other numbers are number, code and time; then text, sender type and id.
 DeadLetter read_dead_letter(const SqlRow& row);
 // These have the columns in the order of their members, without Lease::granted.

@@ -14,6 +14,8 @@ inline constexpr std::string_view kCauseRedeliver = "redeliver";
 inline constexpr std::string_view kCauseWorkerDied = "worker_died";
 // Never sent: it is derived from the answer of a node that predates watches.
 inline constexpr std::string_view kCauseNoWatches = "no_watches";
+// invalid_argument: a node of 0.3.0 was asked to watch a reserved name, such as `$follow`.
+inline constexpr std::string_view kCauseReservedWatch = "reserved_watch";
 
 // For a reply whose code is not 0. Its payload is that of a ReplyView.
 void encode_error(std::string& out, const Reply& reply);

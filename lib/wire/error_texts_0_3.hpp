@@ -37,6 +37,7 @@ inline Meaning meaning_of(Errc code, std::string_view text) {
   } else if (code == Errc::invalid_argument) {
     if (has(" is not read-only, or does not exist; ")) return {kCauseNotReadOnly};
     if (has(" has no view; define `view()` ")) return {kCauseNoView};
+    if (text.starts_with("a watch needs a type and a method ")) return {kCauseReservedWatch};
   } else if (code == Errc::unknown_outcome) {
     if (text == kDiedWhileRunning) return {kCauseWorkerDied};
     if (text == "the reply found no room on its way back") return {kCauseReplyDropped};

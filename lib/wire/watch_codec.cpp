@@ -46,7 +46,8 @@ std::optional<WatchRequest> parse_watch_request(std::string_view payload) {
     if (!in.take_nil()) request.payload = in.bytes(kWatchedBytesMax);
     if (!in.take_nil()) request.cursor = in.bytes(kWatchCursorBytesMax);
   });
-  const bool reserved = request.type.starts_with('$') || request.method.starts_with('$');
+  const bool reserved =
+      request.type.starts_with('$') || (request.method.starts_with('$') && !request.reads_events());
   return in.ok() && !request.type.empty() && !reserved ? std::optional(request) : std::nullopt;
 }
 

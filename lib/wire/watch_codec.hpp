@@ -13,11 +13,15 @@ namespace shardbus::wire {
 // The reserved type that clients ask, and the method with which nodes ask an owner.
 inline constexpr std::string_view kWatch = "$watch";
 inline constexpr std::string_view kWatchNext = "next";
+// A watch of one of these two methods gives pages of events (EVENTS.md).
+inline constexpr std::string_view kFollow = "$follow", kHistory = "$history";
 inline constexpr std::string_view kReadHeaders = "\x81\xa5$read\xc3";
 // Of a watched payload or value. It leaves room for what surrounds them.
 inline constexpr std::size_t kWatchedBytesMax = kPayloadBytesMax - 512;
 
 struct WatchRequest {
+  [[nodiscard]] bool reads_events() const { return method == kFollow || method == kHistory; }
+
   std::string_view type, method, payload;
   std::string_view cursor{};  // empty: none
 };

@@ -353,6 +353,7 @@ std::string Bank::unfinished() const {
   if (std::string why = branch_.books.unfinished(); !why.empty()) return why;
   if (std::string why = stored_.unfinished(); !why.empty()) return why;
   if (std::string why = watchers_ ? watchers_->behind() : ""; !why.empty()) return why;
+  if (std::string why = followers_ ? followers_->behind() : ""; !why.empty()) return why;
   if (std::string why = undrained_store(); !why.empty()) return why;
   for (int i = 0; i < world_.machines(); ++i) {
     const Node& node = world_.node(i);
@@ -388,6 +389,7 @@ std::string Bank::undrained_store() const {
 
 void Bank::audit() {
   if (watchers_) watchers_->close();
+  if (followers_) followers_->close();
   stored_.check_order();
   std::int64_t total = 0;
   for (std::size_t account = 0; account < accounts_; ++account) {

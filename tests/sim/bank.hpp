@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/account.hpp"
+#include "sim/followers.hpp"
 #include "sim/stored_tells.hpp"
 #include "sim/watchers.hpp"
 #include "sim/world.hpp"
@@ -26,6 +27,7 @@ class Bank {
   void start_enqueueing() { enqueues_ = true; }
   // Some requests, and all poison tells, make changes that the database refuses.
   void start_refusals();
+  void start_following() { followers_.emplace(world_, branch_, accounts_); }
   void use_slot_ids() { attempted_slots_.emplace(); }
   // Every few seconds, a standby falls behind and is then promoted.
   void plan_failovers(Duration until);
@@ -77,6 +79,7 @@ class Bank {
   std::set<std::size_t> refused_;  // accounts that have had a write refused
   int floods_left_ = 0;
   std::optional<Watchers> watchers_;
+  std::optional<EventFollowers> followers_;
   std::map<std::uint64_t, Attempt> open_;
   std::vector<Attempt> retries_;
   std::uint64_t attempts_ = 0;

@@ -77,6 +77,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.rollbacks) command += " --rollbacks";
   if (options.overload) command += " --overload";
   if (options.quiescent) command += " --quiescent";
+  if (options.followers) command += " --followers";
   if (options.worker_slots) command += " --worker-slots";
   if (options.watches) command += " --watches";
   if (options.enqueue) command += " --enqueue";
@@ -309,6 +310,7 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
   app.add_flag("--quiescent", run.scenario.quiescent,
                "the nodes replace digests with heartbeats, as those of a large cluster do");
+  app.add_flag("--followers", run.scenario.followers, "as --durable, with followers of events");
   app.add_flag("--worker-slots", run.scenario.worker_slots,
                "Workers with few slots, and no rush hours.");
   app.add_flag("--watches", run.scenario.watches, "The durable workload, with watchers.");

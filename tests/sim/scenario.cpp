@@ -60,6 +60,7 @@ class Scenario {
     if (options_.enqueue) bank_->start_enqueueing();
     if (options_.refusals) bank_->start_refusals();
     if (options_.releases) bank_->start_releases();
+    if (options_.followers) bank_->start_following();
     if (options_.slot_ids) bank_->use_slot_ids();
   }
 
@@ -102,8 +103,8 @@ class Scenario {
     options_.rollbacks =
         options_.rollbacks || config.breaks.history_unchecked || config.breaks.timeline_unnamed;
     config.durable = options_.durable || options_.rollbacks || options_.watches ||
-                     options_.enqueue || options_.refusals || options_.slot_ids ||
-                     options_.workers || config.breaks.epoch_unchecked ||
+                     options_.followers || options_.enqueue || options_.refusals ||
+                     options_.slot_ids || options_.workers || config.breaks.epoch_unchecked ||
                      config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
@@ -191,6 +192,7 @@ class Scenario {
     for (HostedType& type : types_) {
       type.placement.strict = type.placement.strict && !config.lossless && random.chance(0.4);
       type.placement.persistence = random.chance(0.5) ? Persistence::state : Persistence::events;
+      if (options_.followers) type.placement.persistence = Persistence::events;
       type.placement.store = Database::kIdentity;
     }
     runtime::DataConfig& data = config.data;

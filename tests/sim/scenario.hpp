@@ -29,6 +29,7 @@ struct ScenarioOptions {
   bool rollbacks = false;      // the bank, on a database that loses commits
   bool overload = false;
   bool worker_slots = false;
+  bool followers = false;
   bool quiescent = false;
   bool watches = false;    // the bank, with watchers
   bool enqueue = false;    // the bank, with stored tells

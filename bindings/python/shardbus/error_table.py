@@ -366,4 +366,20 @@ class Cancelled(ShardbusError):
     may_have_happened = True
 
 
+class HistoryExpired(ShardbusError):
+    """The events at this position were trimmed or erased."""
+
+    code = 46
+    retry = "no"
+    may_have_happened = False
+
+
+class HistoryChanged(ShardbusError):
+    """The position is not part of the entity's history."""
+
+    code = 47
+    retry = "no"
+    may_have_happened = False
+
+
 ALL = tuple(_BY_CODE.values())

@@ -92,4 +92,8 @@ export const ERRORS = {
   rejected: [44, "no", false],
   /** The caller cancelled the ask. */
   cancelled: [45, "no", true],
+  /** The events at this position were trimmed or erased. */
+  history_expired: [46, "no", false],
+  /** The position is not part of the entity's history. */
+  history_changed: [47, "no", false],
 } as const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/model/journal.hpp"
 #include "base/model/purge.hpp"
 
 namespace shardbus::access {
@@ -40,6 +41,8 @@ std::shared_ptr<const Rights> rights_of_nodes() {
 }  // namespace
 
 std::string why_denied(std::string_view type, std::string_view method) {
+  if (method == kEventsMethod)
+    return "may not follow " + std::string(type) + "; add it to `follow` in the access file";
   const std::string called = "may not call " + std::string(type) + "." + std::string(method);
   if (method == kPurgeMethod) return called + "; ask `purge` of `$node`, which needs `admin`";
   if (!type.starts_with('$')) return called + "; add it to `call` in the access file";
@@ -58,6 +61,7 @@ bool Rights::may_send(std::string_view type, std::string_view method) const {
     const bool open = is_in(kForEveryClient, method) || (monitor && is_in(kMonitoring, method));
     return admin || (type == kNodeType && open);
   }
+  if (method == kEventsMethod) return may_follow(type);
   const auto allowed_by = [&](std::string_view entry) {
     const auto found = call.find(entry);
     return found != call.end() && covers(found->second, method);
@@ -71,6 +75,10 @@ bool Rights::may_host(std::string_view type) const {
 
 bool Rights::may_query(std::string_view type) const {
   return admin || covers(query, type);
+}
+
+bool Rights::may_follow(std::string_view type) const {
+  return admin || covers(follow, type);
 }
 
 std::shared_ptr<const Rights> Policy::find(std::string_view key) const {

@@ -27,6 +27,8 @@ struct Rights {
   [[nodiscard]] bool may_host(std::string_view type) const;
   // Whether it may list the views and the stored ids of a type.
   [[nodiscard]] bool may_query(std::string_view type) const;
+  // Whether it may read the events of a type, which reveal more than its methods do.
+  [[nodiscard]] bool may_follow(std::string_view type) const;
 
   std::string name{};
   std::map<std::string, Names, std::less<>> call{};  // methods by type
@@ -35,6 +37,7 @@ struct Rights {
   bool admin = false;
   std::optional<std::uint32_t> rate{};  // messages per second; 0: no limit; unset: the node's
   Names query{};
+  Names follow{};
 };
 
 struct Policy {

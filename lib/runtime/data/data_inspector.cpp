@@ -64,6 +64,7 @@ DataStatus DataInspector::status() {
   gauges.add("held_bytes", parts_.held.bytes(), config.buffered_bytes, most.bytes);
   gauges.add("parked_bytes", parts_.context.parked_bytes, config.buffered_bytes, most.bytes);
   gauges.add("watchers", parts_.watchers.waiters(), FeedTable::kWaitersMax);
+  gauges.add("followers", parts_.watchers.followers(), EventRelay::kWaitersMax);
   gauges.add("watcher_bytes", parts_.watchers.bytes(), FeedTable::kBytesMax);
   gauges.add("watched_bytes", parts_.watched.bytes(), FeedTable::kBytesMax);
   add_entity_counters(status);

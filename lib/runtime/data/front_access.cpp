@@ -5,8 +5,8 @@
 #include "runtime/routing/audit_trail.hpp"
 #include "wire/cursor.hpp"
 #include "wire/enqueue_codec.hpp"
+#include "wire/events_codec.hpp"
 #include "wire/headers.hpp"
-#include "wire/watch_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -51,8 +51,10 @@ std::string denial(const access::Rights& rights, const wire::Message& message) {
       (message.method == "query" || message.method == "stored_ids"))
     return query_denial(rights, message.payload);
   wire::WatchRequest call{message.type, message.method, {}};
-  if (message.type == wire::kWatch)
+  if (message.type == wire::kWatch) {
     call = wire::parse_watch_request(message.payload).value_or(call);
+    if (call.reads_events()) call.method = kEventsMethod;
+  }
   if (message.type == wire::kEnqueue) {
     const auto request = wire::parse_enqueue_request(message.payload);
     if (request) call.type = request->type;

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/output/bisection.hpp"
-#include "runtime/durable/leases.hpp"
+#include "runtime/durable/followers.hpp"
 #include "runtime/durable/outbox.hpp"
 #include "runtime/durable/refused_writes.hpp"
 
@@ -23,6 +23,7 @@ class Committer {
     Outbox& outbox;
     Dispatcher& dispatcher;
     RefusedWrites& refusals;
+    Followers& followers;
   };
   // With `small`, the committer of that lane, this one has the large lane.
   Committer(DataContext& context, Parts parts, std::uint32_t database,

@@ -47,19 +47,20 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
               [this](Record& record, const std::string& name) { reminders_.remove(record, name); }),
       reminders_(context_, link_, table_, outbox_),
       leases_(entities_, links, link_, table_),
+      followers_(entities_, links, link_, table_, leases_),
       watch_(context_, catalog, link_, leases_),
       indexes_(context_, catalog, link_, table_),
       loader_(read_parts()),
       refusals_(entities_, loader_),
       recorder_(context_, {entities_.activations, entities_.outputs, table_, entities_.calls,
-                           outbox_, reminders_, loader_, indexes_}),
+                           outbox_, reminders_, loader_, indexes_, followers_}),
       purges_(entities_, links, link_, table_, recorder_) {
   add_databases();
 }
 
 void DurableRuntime::add_databases() {
-  const Committer::Parts parts{entities_.table,      link_,    table_, leases_, outbox_,
-                               entities_.dispatcher, refusals_};
+  const Committer::Parts parts{entities_.table,      link_,     table_,    leases_, outbox_,
+                               entities_.dispatcher, refusals_, followers_};
   for (auto next = static_cast<std::uint32_t>(scans_.size()); next < table_.databases(); ++next) {
     scans_.emplace_back(read_parts(), loader_, next);
     const Committer& small = committers_.emplace_back(context_, parts, next);
@@ -71,6 +72,7 @@ void DurableRuntime::receive() {
   if (abandoned_) return;
   const Raised queue_only(context_.in_user_code);
   link_.completions()->run();
+  followers_.step();
   if (closing_) return;
   reminders_.fire();
   outbox_.send();
@@ -95,7 +97,8 @@ void DurableRuntime::send() {
 Time DurableRuntime::next_deadline() const {
   if (abandoned_) return kNever;
   if (link_.completions()->any()) return context_.now;
-  Time next = std::min(leases_.next_deadline(), loader_.next_deadline());
+  Time next =
+      std::min({leases_.next_deadline(), loader_.next_deadline(), followers_.next_deadline()});
   for (const Committer& committer : committers_) next = std::min(next, committer.next_deadline());
   if (!closing_) {
     next = std::min(

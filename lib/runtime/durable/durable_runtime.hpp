@@ -70,6 +70,11 @@ class DurableRuntime final : public DurablePort {
   Status purge(Work& work, const ReplyAddress& caller) override {
     return purges_.start(record_of(work), caller);
   }
+  Status read_events(EntityShard& shard, const wire::Message& ask) override {
+    if (closing_ || abandoned_) return {Errc::not_ready, "the node stops"};
+    (void)check(shard);  // asks for the lease
+    return followers_.on_ask(table_.shard(shard), ask);
+  }
   void store_dead_letter(Work& work, store::OutboxMessage notice) override;
   void on_removed(EntityShard& shard, std::string_view id) override;
 
@@ -94,6 +99,7 @@ class DurableRuntime final : public DurablePort {
   Outbox outbox_;
   Reminders reminders_;
   Leases leases_;
+  Followers followers_;
   StoreWatch watch_;
   IndexKeeper indexes_;
   Loader loader_;

@@ -1,5 +1,6 @@
 #include "runtime/durable/purges.hpp"
 
+#include "runtime/durable/checked_asker.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::runtime {
@@ -8,13 +9,10 @@ Status Purges::start(Record& record, const ReplyAddress& caller) {
   constexpr std::size_t kOpenMax = 1024;
   if (scrubber_ == nullptr)
     return {Errc::config_mismatch, "a custom store cannot purge; erase the entity in a handler"};
-  // Such a node would pass on the request of a client without the right.
-  if (entities_.context.has_member_before_0_4)
-    return {Errc::version_mismatch, "a member is older than 0.4.0; upgrade all nodes to purge"};
-  const NodeKey asker{caller.node};  // its digest may not have come yet
-  if (asker != entities_.context.self() &&
-      !(links_.knows(asker) && links_.at(asker).features() && links_.at(asker).features()->close))
-    return {Errc::not_ready, "the version of the node that was asked is not known yet; try again"};
+  if (Status checked =
+          require_checked_asker(entities_.context, links_, NodeKey{caller.node}, "purge");
+      !checked)
+    return checked;
   if (open_ == kOpenMax)
     return {Errc::overloaded, "this node has 1024 open purges; wait for their results"};
   ++open_;

@@ -335,10 +335,12 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   const bool trims =
       behaviour.persistence == Persistence::events && behaviour.durability.keep_events >= 0;
   std::uint64_t obsolete = record.patches ? record.patches->end() : 0;
-  if (changes.erase || trims) {
-    const auto kept =
-        static_cast<std::uint64_t>(changes.erase ? 0 : behaviour.durability.keep_events);
-    obsolete = std::max(obsolete, write.revision - std::min(write.revision, kept));
+  if (changes.erase) {
+    obsolete = write.revision;
+  } else if (trims) {
+    const auto kept = static_cast<std::uint64_t>(behaviour.durability.keep_events);
+    const std::uint64_t unwanted = write.revision - std::min(write.revision, kept);
+    obsolete = std::max(obsolete, parts_.followers.trim_limit(record, unwanted));
   }
   if (obsolete <= write.remove_events_to) return;
   write.remove_events_to = obsolete;

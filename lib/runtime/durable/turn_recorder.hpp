@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "runtime/durable/durable_table.hpp"
+#include "runtime/durable/followers.hpp"
 #include "runtime/durable/index_keeper.hpp"
 #include "runtime/durable/loader.hpp"
 #include "runtime/durable/reminders.hpp"
@@ -22,6 +23,7 @@ class TurnRecorder {
     Reminders& reminders;
     Loader& loader;
     IndexKeeper& indexes;
+    Followers& followers;
   };
   TurnRecorder(DataContext& context, Parts parts) : context_(context), parts_(parts) {}
 

@@ -1,5 +1,6 @@
 #include "runtime/entity/admission.hpp"
 
+#include "base/model/journal.hpp"
 #include "base/raised.hpp"
 #include "runtime/entity/cancellation.hpp"
 #include "wire/calls_codec.hpp"
@@ -42,6 +43,15 @@ bool waits_for_reader(Work& work, const AskTable& asks) {
   if (headers.wide_integer && !defined)
     return "a number fits no 64-bit integer; send it as a string, or with an exponent";
   return nullptr;
+}
+
+[[gnu::cold, gnu::noinline]] Status take_events_ask(EntityShard& shard, const wire::Message& ask) {
+  if (!ask.correlation.is_port() || ask.correlation.slot == 0)
+    return {Errc::no_such_method, std::string(ask.method)};
+  if (shard.kind.behaviour.persistence == Persistence::events)
+    return shard.kind.durable->read_events(shard, ask);
+  return {Errc::invalid_argument, "the type " + shard.kind.info->name +
+                                      " stores no events; give it `apply`, or watch a method"};
 }
 
 }  // namespace
@@ -203,6 +213,11 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
   }
   if (message.method == wire::kWatch) {
     watches_->on_ask(shard, message);
+    return false;
+  }
+  if (message.method == kEventsMethod) [[unlikely]] {
+    if (const Status taken = take_events_ask(shard, message); !taken)
+      refuse(shard, message, taken.code(), taken.text());
     return false;
   }
   traits = traits_of(shard.kind, message);

@@ -66,6 +66,8 @@ class DurablePort {
   // For a prepared entity without turns, which the caller then passivates. Unless it fails, it has
   // erased the entity, and answers `caller` once the store has nothing else of it.
   virtual Status purge(Work& work, const ReplyAddress& caller) = 0;
+  // An ask with kEventsMethod. Unless it fails, it will be answered.
+  virtual Status read_events(EntityShard& shard, const wire::Message& ask) = 0;
   // For a prepared entity; see InterruptedTells.
   virtual void store_dead_letter(Work& work, store::OutboxMessage notice) = 0;
   // The entity is inactive and has no messages.

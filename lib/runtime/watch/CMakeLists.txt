@@ -1,1 +1,1 @@
-shardbus_module(data SOURCES feed_table.cpp watch_hub.cpp watched_entities.cpp)
+shardbus_module(data SOURCES event_relay.cpp feed_table.cpp watch_hub.cpp watched_entities.cpp)

@@ -28,13 +28,13 @@ void FeedTable::add(std::uint64_t shard, const wire::Message& ask, Waiter waiter
   const bool from_client = ask.type == wire::kWatch;
   if (from_client && ask.method != wire::kWatchNext)
     return answer(waiter, {Errc::no_such_method, ask.method, {}});
-  if (!request || (!from_client && request->type != ask.type)) {
+  if (!request || request->reads_events() || (!from_client && request->type != ask.type)) {
     return answer(waiter, {Errc::invalid_argument,
                            "a watch needs a type and a method whose names do not start with $, "
                            "and a payload of at most 1043968 bytes",
                            {}});
   }
-  if (closed_) return answer(waiter, {Errc::not_ready, "the node stops", {}});
+  if (callers_.closed()) return answer(waiter, {Errc::not_ready, "the node stops", {}});
   // Clients differ in how they write that there is no payload.
   const Key key{shard, std::string(ask.id), std::string(request->type),
                 std::string(request->method),
@@ -102,7 +102,7 @@ void FeedTable::end(Entry& entry, Status why) {
 }
 
 void FeedTable::close() {
-  closed_ = true;
+  callers_.close();
   while (!entries_.empty()) end(*entries_.begin()->second, {Errc::not_ready, "the node stops"});
 }
 
@@ -136,9 +136,7 @@ void FeedTable::serve(Entry& entry) {
     answer_without_value(waiter, entry.ending.value_or(Status()));
   }
   const core::Feed::Filter has_room = [this](const Waiter& waiter) {
-    const FrontSession* const session =
-        waiter.slot == 0 ? sessions_.find(waiter.name.first) : nullptr;
-    return session == nullptr || !session->backed_up();
+    return callers_.has_room(waiter);
   };
   std::string payload;
   std::uint64_t encoded = 0;  // the hash of the value in it
@@ -156,40 +154,18 @@ void FeedTable::serve(Entry& entry) {
         next_sweep_, context_.now + kSweepForRoom + kSweepPerWaiter * static_cast<int>(waiters_));
 }
 
-bool FeedTable::is_there(const Waiter& waiter) {
-  if (waiter.slot == 0) return sessions_.find(waiter.name.first) != nullptr;
-  return waiter.name.first != context_.self().value || asks_.slots().find(waiter.slot) != nullptr;
-}
-
-void FeedTable::answer(const Waiter& waiter, const ReplyView& reply) {
-  if (!is_there(waiter)) return;
-  // The asks of this process end with the node. Their retries would only delay that.
-  if (closed_ && waiter.slot != 0 && waiter.name.first == context_.self().value) return;
-  if (waiter.slot != 0) return asks_.answer(NodeKey{waiter.name.first}, waiter.slot, reply);
-  FrontSession& session = *sessions_.find(waiter.name.first);
-  (void)sessions_.begin(session);
-  wire::encode(session.batch, wire::Reply{{waiter.name.second, kNoNode, 0},
-                                          static_cast<std::uint16_t>(reply.error),
-                                          reply.text,
-                                          reply.payload});
-  sessions_.commit(session);
-}
-
 void FeedTable::answer_without_value(const Waiter& waiter, const Status& why) {
   if (why.ok())
     return answer(waiter,
                   {Errc::ok, {}, wire::packed(wire::WatchAnswer{wire::packed(waiter.cursor)})});
-  // An entity that has given a value may do so again, once its deployment is repaired.
-  const bool unhosted = why.code() == Errc::no_such_type || why.code() == Errc::recovery_failed;
-  const bool passes = why.code() == Errc::stopped || (unhosted && waiter.cursor.hash != 0);
-  answer(waiter, {passes ? Errc::not_ready : why.code(), why.text(), ReplyView::of(why).payload});
+  callers_.fail(waiter, ReplyView::of(why), waiter.cursor.hash != 0);
 }
 
 void FeedTable::tick() {
   if (context_.now < next_deadline()) return;
   next_sweep_ = context_.now + kSweep;
   const core::Feed::Filter is_over = [this](const Waiter& waiter) {
-    return waiter.until <= context_.now || !is_there(waiter);
+    return waiter.until <= context_.now || !callers_.is_there(waiter);
   };
   for (auto at = entries_.begin(); at != entries_.end();) {
     Entry& entry = *(at++)->second;

@@ -3,8 +3,7 @@
 
 #include <memory>
 
-#include "core/watch/feed.hpp"
-#include "runtime/routing/router.hpp"
+#include "runtime/watch/waiting_callers.hpp"
 #include "wire/watch_codec.hpp"
 
 namespace shardbus::runtime {
@@ -19,7 +18,7 @@ class FeedTable {
   static constexpr std::size_t kBytesMax = std::size_t{256} << 20;
 
   FeedTable(DataContext& context, const RoutingParts& parts, Router& router)
-      : context_(context), sessions_(parts.sessions), asks_(parts.asks), router_(router) {}
+      : context_(context), callers_(context, parts), asks_(parts.asks), router_(router) {}
   virtual ~FeedTable() = default;
 
   [[nodiscard]] bool has_work() const { return !touched_.empty(); }
@@ -28,13 +27,12 @@ class FeedTable {
   void tick();
   [[nodiscard]] Time next_deadline() const { return entries_.empty() ? kNever : next_sweep_; }
   // The node sends nothing any more.
-  void close();
+  virtual void close();
   [[nodiscard]] std::size_t waiters() const { return waiters_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  protected:
-  // Its name is a session and a correlation if it has no slot. Otherwise it begins with a node.
-  using Waiter = core::Feed::Waiter;
+  using Waiter = WaitingCallers::Waiter;
   struct Key {
     std::uint64_t shard = 0;  // on the owner's side
     std::string id{}, type{}, method{}, payload{};
@@ -74,12 +72,11 @@ class FeedTable {
 
  private:
   static std::size_t bytes_of(const Key& key);
-  [[nodiscard]] bool is_there(const Waiter& waiter);
   void serve(Entry& entry);
-  void answer(const Waiter& waiter, const ReplyView& reply);
+  void answer(const Waiter& waiter, const ReplyView& reply) { callers_.answer(waiter, reply); }
   void answer_without_value(const Waiter& waiter, const Status& why);
 
-  Sessions& sessions_;
+  WaitingCallers callers_;
   AskTable& asks_;
   Router& router_;
   Entries entries_;
@@ -87,7 +84,6 @@ class FeedTable {
   std::uint64_t feeds_ = 0;
   std::size_t waiters_ = 0, bytes_ = 0;
   Time next_sweep_{};
-  bool closed_ = false;
 };
 
 }  // namespace shardbus::runtime

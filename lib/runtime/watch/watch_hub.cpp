@@ -9,16 +9,24 @@ constexpr milliseconds kAskOwnerFor{10'000};
 }  // namespace
 
 void WatchHub::on_ask(const FrontSession& session, const wire::Message& ask) {
-  add(0, ask, {{session.number, std::string(ask.correlation.opaque)}});
+  take(ask, {{session.number, std::string(ask.correlation.opaque)}});
 }
 
 void WatchHub::on_ask(std::uint64_t slot, const wire::Message& ask) {
-  add(0, ask, {{context_.self().value, std::to_string(slot)}, slot});
+  take(ask, {{context_.self().value, std::to_string(slot)}, slot});
+}
+
+void WatchHub::take(const wire::Message& ask, Waiter waiter) {
+  const auto request = wire::parse_watch_request(ask.payload);
+  if (request && request->reads_events() && ask.method == wire::kWatchNext)
+    return events_.add(ask, *request, waiter);
+  add(0, ask, std::move(waiter));
 }
 
 void WatchHub::withdraw(const FrontSession& session, std::string_view correlation,
                         std::string_view id) {
   const core::Feed::Name name{session.number, correlation};
+  events_.withdraw(id, name);
   for (auto at = entries().lower_bound({0, std::string(id)});
        at != entries().end() && at->first.id == id; ++at) {
     cancel(*at->second, name);
@@ -26,13 +34,21 @@ void WatchHub::withdraw(const FrontSession& session, std::string_view correlatio
 }
 
 void WatchHub::wake_sessions() {
-  for (const auto& [key, entry] : entries())
-    dismiss(*entry, [](const Waiter& waiter) { return waiter.slot == 0; });
+  wake_if([](const Waiter& waiter) { return waiter.slot == 0; });
 }
 
 void WatchHub::wake(const std::set<std::uint64_t>& sessions) {
-  for (const auto& [key, entry] : entries())
-    dismiss(*entry, [&](const Waiter& waiter) { return sessions.contains(waiter.name.first); });
+  wake_if([&](const Waiter& one) { return one.slot == 0 && sessions.contains(one.name.first); });
+}
+
+void WatchHub::wake_if(const core::Feed::Filter& filter) {
+  for (const auto& [key, entry] : entries()) dismiss(*entry, filter);
+  events_.dismiss(filter);
+}
+
+void WatchHub::close() {
+  FeedTable::close();
+  events_.close();
 }
 
 void WatchHub::advance(Entry& entry) {

@@ -1,6 +1,7 @@
 // The watchers that are connected to this node, or run in its process.
 #pragma once
 
+#include "runtime/watch/event_relay.hpp"
 #include "runtime/watch/feed_table.hpp"
 
 namespace shardbus::runtime {
@@ -9,15 +10,18 @@ namespace shardbus::runtime {
 // per node. That ask is routed like any other, and so follows moves, splits and failovers.
 class WatchHub final : public FeedTable {
  public:
-  using FeedTable::FeedTable;
+  WatchHub(DataContext& context, const RoutingParts& parts, Router& router)
+      : FeedTable(context, parts, router), events_(context, parts, router) {}
 
-  // Asks to the type `$watch`.
+  // Asks to the type `$watch`. Those for events go to an EventRelay.
   void on_ask(const FrontSession& session, const wire::Message& ask);
   void on_ask(std::uint64_t slot, const wire::Message& ask);
   void withdraw(const FrontSession& session, std::string_view correlation, std::string_view id);
   // Has the watchers of all sessions ask again: under new access rules, or at another node.
   void wake_sessions();
   void wake(const std::set<std::uint64_t>& sessions);
+  void close() override;
+  [[nodiscard]] std::size_t followers() const { return events_.waiters(); }
 
  private:
   struct Relayed : Entry {
@@ -32,6 +36,10 @@ class WatchHub final : public FeedTable {
   }
   void advance(Entry& entry) override;
   void on_reply(Relayed& entry, std::string_view payload);
+  void take(const wire::Message& ask, Waiter waiter);
+  void wake_if(const core::Feed::Filter& filter);
+
+  EventRelay events_;
 };
 
 }  // namespace shardbus::runtime

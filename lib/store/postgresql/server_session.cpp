@@ -2,6 +2,7 @@
 
 #include "store/postgresql/commit_one.hpp"
 #include "store/postgresql/commit_request.hpp"
+#include "store/postgresql/journal.hpp"
 #include "store/postgresql/schema.hpp"
 #include "store/postgresql/scrub.hpp"
 #include "wire/big_endian.hpp"
@@ -220,6 +221,10 @@ class ServerSession final : public Session {
     std::uint64_t removed = 0;
     while (rows.next()) ++removed;
     return removed;
+  }
+
+  JournalSlice journal(const JournalRange& range) override {
+    return read_journal_slice(*db_, type(range.entity.type), range);
   }
 
   Scrubbed scrub(const Scrub& what) override {

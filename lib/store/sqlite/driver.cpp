@@ -164,6 +164,29 @@ class FileSession final : public Session {
     return page;
   }
 
+  JournalSlice journal(const JournalRange& range) override {
+    Tables tables = reading(reader_);
+    const auto type = tables.type(range.entity.type).number;
+    Rows entity = reader_.query(
+        "SELECT revision, typeof(state) <> 'null' FROM entities LEFT JOIN states USING (entity) "
+        "WHERE type = ? AND id = ?",
+        {type, range.entity.id});
+    if (!entity.next()) return {};
+    JournalSlice slice{entity.u64(0), entity.u64(1) != 0};
+    Rows rows = reader_.query(
+        range.backwards
+            ? "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
+              "WHERE type = ? AND id = ? AND revision BETWEEN ? AND ? ORDER BY revision DESC"
+            : "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
+              "WHERE type = ? AND id = ? AND revision BETWEEN ? AND ? ORDER BY revision",
+        {type, range.entity.id, range.lowest, range.highest});
+    for (std::size_t bytes = 0; range.takes_more(slice.events.size(), bytes) && rows.next();) {
+      add_event(rows, slice);
+      bytes += slice.events.back().data.size();
+    }
+    return slice;
+  }
+
   std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override {
     Rows rows =
         inspector_.query(kDeadLettersSql, {options_.cluster, sql_bound(after_number), limit});

@@ -99,6 +99,10 @@ public enum ErrorCode {
   REJECTED(44, Retry.NO, false),
   /** The caller cancelled the ask. */
   CANCELLED(45, Retry.NO, true),
+  /** The events at this position were trimmed or erased. */
+  HISTORY_EXPIRED(46, Retry.NO, false),
+  /** The position is not part of the entity's history. */
+  HISTORY_CHANGED(47, Retry.NO, false),
   /** A code of a later version; {@link ShardbusException#number} has it. */
   UNKNOWN(0, Retry.NO, true);
 

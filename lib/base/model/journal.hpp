@@ -1,0 +1,43 @@
+// What the node and its store need to read an entity's events for others (lib/wire/EVENTS.md).
+#pragma once
+
+#include "shardbus/store.hpp"
+
+namespace shardbus {
+
+// The node that takes a follower's ask sends this on to the entity's owner.
+inline constexpr std::string_view kEventsMethod = "$events";
+
+// The first `limit` events from one end of a range of revisions, which includes both ends.
+struct JournalRange {
+  // A slice ends with the event that takes it past this size, but not with its first one.
+  static constexpr std::size_t kBytes = std::size_t{256} << 10;
+
+  [[nodiscard]] bool takes_more(std::size_t events, std::size_t bytes) const {
+    return events < limit && (events < 2 || bytes <= kBytes);
+  }
+
+  store::EntityKey entity{};
+  std::uint64_t lowest = 0, highest = 0;
+  std::uint32_t limit = 0;
+  bool backwards = false;
+};
+
+// As of one moment.
+struct JournalSlice {
+  std::uint64_t revision = 0;  // of the entity
+  bool has_state = false;
+  std::vector<store::Event> events{};
+  Status fault{};  // store_corrupt: one of them is damaged
+};
+
+// A second base of each built-in database. Threads and callbacks are as for the Store.
+class JournalReader {
+ public:
+  virtual ~JournalReader() = default;
+  // Reads no state, so its cost does not depend on the size of an entity.
+  virtual void read_journals(std::vector<JournalRange> ranges,
+                             Store::Done<std::vector<JournalSlice>> done) = 0;
+};
+
+}  // namespace shardbus

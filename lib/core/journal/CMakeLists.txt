@@ -1,0 +1,1 @@
+shardbus_module(data SOURCES paging.cpp)

@@ -1,0 +1,100 @@
+#include "core/journal/paging.hpp"
+
+#include <algorithm>
+
+#include "base/invariant.hpp"
+#include "wire/patch.hpp"
+
+namespace shardbus::core {
+namespace {
+
+using PositionKind = wire::EventPosition::Kind;
+
+Status expired_at(std::uint64_t revision) {
+  return {Errc::history_expired,
+          "revision " + std::to_string(revision) +
+              " was trimmed or erased; start again after `oldest`, or from the entity's state"};
+}
+
+Status changed_because(const std::string& why) {
+  return {Errc::history_changed, why +
+                                     ", so the position is from another entity or from commits "
+                                     "that the database has lost; start again"};
+}
+
+// Takes a cursor's own event off the slice.
+Status check_position(const wire::EventsRequest& request, JournalSlice& slice) {
+  const wire::EventPosition& from = request.from;
+  const bool is_cursor = from.kind == PositionKind::cursor;
+  if (from.revision > slice.revision + (request.backwards && !is_cursor ? 1 : 0)) {
+    return changed_because("the entity has revision " + std::to_string(slice.revision) +
+                           ", and not " + std::to_string(from.revision));
+  }
+  if (!is_cursor) return {};
+  if (slice.events.empty() || slice.events.front().revision != from.revision)
+    return expired_at(from.revision);
+  if (wire::EventPosition::of(slice.events.front()) != from)
+    return changed_because("revision " + std::to_string(from.revision) + " is another event");
+  slice.events.erase(slice.events.begin());
+  return {};
+}
+
+// The position as one that names a revision.
+wire::EventPosition resolve_position(const wire::EventsRequest& request,
+                                     const JournalSlice& slice) {
+  if (request.from.has_revision()) return request.from;
+  const bool is_now = request.from.kind == PositionKind::now;
+  const bool is_erased = slice.events.empty() && !slice.has_state;
+  if (request.backwards) return {.revision = is_now && !is_erased ? slice.revision + 1 : 0};
+  if (slice.events.empty()) return {.revision = slice.revision};
+  const store::Event& first = slice.events.front();
+  if (!is_now) return {.revision = first.revision - 1};
+  return first.revision == slice.revision ? wire::EventPosition::of(first)
+                                          : wire::EventPosition{.revision = slice.revision};
+}
+
+}  // namespace
+
+JournalRange range_for(const wire::EventsRequest& request, std::uint64_t committed) {
+  const wire::EventPosition& from = request.from;
+  if (from.kind == PositionKind::now)
+    return {{}, 1, committed, request.backwards ? request.limit : 1, true};
+  const std::uint32_t own = from.kind == PositionKind::cursor ? 1 : 0;
+  if (!request.backwards) return {{}, from.revision + 1 - own, committed, request.limit + own};
+  const std::uint64_t highest = std::max<std::uint64_t>(from.revision + own, 1) - 1;
+  return {{}, 1, std::min(highest, committed), request.limit + own, true};
+}
+
+Result<wire::EventsPage> page_for(const wire::EventsRequest& request, std::uint64_t committed,
+                                  JournalSlice slice) {
+  if (!slice.fault) return slice.fault;
+  slice.revision = std::min(slice.revision, committed);
+  if (const Status fits = check_position(request, slice); !fits) return fits;
+  wire::EventsPage page{resolve_position(request, slice)};
+  if (request.backwards ? page.next.revision <= 1 : page.next.revision == slice.revision)
+    return page;
+  const auto wanted = [&] {
+    return request.backwards ? page.next.revision - 1 : page.next.revision + 1;
+  };
+  std::size_t bytes = 0;
+  for (store::Event& event : slice.events) {
+    // A patch is left from a time when the type stored states.
+    if (event.revision != wanted() || wire::is_patch(event.data)) break;
+    bytes += event.data.size();
+    if (bytes > JournalRange::kBytes && !page.events.empty()) break;
+    if (bytes > wire::kFollowedBytesMax) {
+      return Status(Errc::too_large, "event " + std::to_string(wanted()) + " has " +
+                                         std::to_string(bytes) + " bytes, and a page carries " +
+                                         std::to_string(wire::kFollowedBytesMax) +
+                                         "; continue from that revision to skip it");
+    }
+    page.next = wire::EventPosition::of(event);
+    page.events.push_back(std::move(event));
+  }
+  if (page.events.empty()) return expired_at(wanted());
+  invariant(page.events.size() <= request.limit && page.next.revision <= committed,
+            "a page has only the committed events that were asked for");
+  return page;
+}
+
+}  // namespace shardbus::core

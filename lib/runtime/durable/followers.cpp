@@ -1,0 +1,225 @@
+#include "runtime/durable/followers.hpp"
+
+#include "core/journal/paging.hpp"
+#include "runtime/durable/checked_asker.hpp"
+
+namespace shardbus::runtime {
+namespace {
+
+constexpr Duration kFollowerSweep = milliseconds(200);
+// A follower that has not asked for one or two of these no longer holds back any trimming.
+constexpr Duration kFollowerPeriod = std::chrono::seconds(10);
+
+const Record* loaded_record(const DurableShard& shard, std::string_view id) {
+  const auto found = shard.records.find(id);
+  return found != shard.records.end() && found->second->loaded ? found->second.get() : nullptr;
+}
+
+}  // namespace
+
+Status Followers::on_ask(DurableShard& shard, const wire::Message& ask) {
+  if (Status checked = require_checked_asker(context_, links_, ask.correlation.node, "follow");
+      !checked)
+    return checked;
+  const auto watch = wire::parse_watch_request(ask.payload);
+  if (!watch || !watch->reads_events()) return {Errc::no_such_method, std::string(ask.method)};
+  const Result<wire::EventsRequest> request = wire::parse_events_request(*watch);
+  if (!request) return request.error();
+  if (dynamic_cast<JournalReader*>(link_.database(shard.database).get()) == nullptr)
+    return {Errc::config_mismatch, "a custom store cannot be followed; read it with Store::events"};
+  auto found = entities_.find({shard.entities.key(), ask.id});
+  if (open_ >= kOpenMax || (found == entities_.end() && entities_.size() >= kOpenMax))
+    return {Errc::overloaded, "this node has 262144 readers of events; close some, or add nodes"};
+  if (found == entities_.end()) {
+    const auto added = std::make_shared<Followed>(Followed{shard, std::string(ask.id)});
+    found = entities_.emplace(Key{shard.entities.key(), added->id}, added).first;
+  }
+  Followed& entity = *found->second;
+  // The writes that are on their way have trimmed without regard to this follower.
+  const Record* const record = loaded_record(shard, ask.id);
+  const bool settles = request->follows && !request->from.has_revision() && record != nullptr;
+  const std::uint64_t awaited = settles ? record->stored.revision : 0;
+  const bool from_now = request->from.kind == wire::EventPosition::Kind::now;
+  if (request->follows)
+    entity.lowest[0] = std::min(entity.lowest[0], from_now ? awaited : request->from.revision);
+  // Any other has to see the commits before its own arrival, and a read may have begun.
+  auto same = std::ranges::find_if(entity.readers, [&request](const auto& one) {
+    return request->waits && one->request == *request;
+  });
+  if (same == entity.readers.end()) {
+    same = entity.readers.insert(
+        same, std::make_shared<Reader>(Reader{found->second, *request, {}, kNever, awaited}));
+    if (request->waits && entity.end == request->from) (*same)->stage = Reader::Stage::waiting;
+  }
+  Reader& reader = **same;
+  reader.callers.push_back({ask.correlation.node.value, ask.correlation.slot});
+  reader.until = std::min(reader.until, context_.now + milliseconds(ask.time_left_ms) * 3 / 4);
+  ++open_;
+  queue_due(entity);
+  return {};
+}
+
+void Followers::wake(const Record& record) {
+  const auto found = entities_.find({record.shard.entities.key(), record.id});
+  if (found == entities_.end()) return;
+  Followed& entity = *found->second;
+  if (entity.end && entity.end->revision == record.committed_revision) return;
+  ++entity.commits;
+  entity.end.reset();
+  for (const auto& reader : entity.readers) {
+    if (reader->stage == Reader::Stage::waiting) reader->stage = Reader::Stage::due;
+  }
+  queue_due(entity);
+}
+
+// A cursor's own event stays too, because the next read compares it.
+std::uint64_t Followers::trim_limit(const Record& record, std::uint64_t wanted) const {
+  const auto found = entities_.find({record.shard.entities.key(), record.id});
+  if (found == entities_.end()) return wanted;
+  const std::uint64_t needed = std::max<std::uint64_t>(std::ranges::min(found->second->lowest), 1);
+  return std::clamp(needed - 1, wanted - std::min(wanted, kSparedMax), wanted);
+}
+
+bool Followers::has_lost_lease(const Followed& entity) {
+  const DurableShard& shard = entity.shard;
+  return entity.epoch != 0 &&
+         (!shard.serves() || shard.epoch != entity.epoch || shard.database != entity.database);
+}
+
+void Followers::queue_due(Followed& entity) {
+  if (entity.epoch == 0) {
+    if (!entity.shard.serves()) return;
+    entity.epoch = entity.shard.epoch;
+    entity.database = entity.shard.database;
+  }
+  if (has_lost_lease(entity)) return (void)(next_sweep_ = context_.now);
+  for (const auto& reader : entity.readers) {
+    if (reader->stage != Reader::Stage::due) continue;
+    reader->stage = Reader::Stage::queued;
+    queues_[entity.database].readers.push_back(reader);
+  }
+}
+
+bool Followers::has_work() const {
+  const bool may_read = std::ranges::any_of(
+      queues_, [](const auto& one) { return !one.second.busy && !one.second.readers.empty(); });
+  return may_read || swept_leases_ != lease_counts();
+}
+
+void Followers::advance() {
+  if (next_sweep_ <= context_.now || swept_leases_ != lease_counts()) sweep();
+  for (const auto& [database, queue] : queues_) {
+    if (!queue.busy) send_reads(database);
+  }
+}
+
+// It answers last, because a caller in this process may ask again at once.
+void Followers::sweep() {
+  next_sweep_ = context_.now + kFollowerSweep;
+  swept_leases_ = lease_counts();
+  const bool ends_period = next_period_ <= context_.now;
+  if (ends_period) next_period_ = context_.now + kFollowerPeriod;
+  std::vector<std::shared_ptr<Reader>> dismissed, unleased;
+  std::erase_if(entities_, [&](const auto& entry) {
+    Followed& entity = *entry.second;
+    if (ends_period) entity.lowest = {UINT64_MAX, entity.lowest[0]};
+    const bool lost = has_lost_lease(entity);
+    if (!lost) queue_due(entity);
+    for (const auto& reader : entity.readers) {
+      const bool late = reader->until <= context_.now;
+      if (entity.epoch == 0 && (late || !entity.shard.wanted)) {
+        unleased.push_back(reader);
+      } else if (lost || late) {
+        dismissed.push_back(reader);
+      }
+    }
+    return lost || (entity.readers.empty() && std::ranges::min(entity.lowest) == UINT64_MAX);
+  });
+  for (const auto& reader : dismissed) answer(*reader, wire::packed_repeat(reader->request));
+  for (const auto& reader : unleased)
+    answer(*reader, Status(Errc::store_unavailable, "the store has not granted the shard's lease"));
+}
+
+bool Followers::may_go_on(Reader& reader) {
+  const std::shared_ptr<Followed> entity = reader.entity.lock();
+  if (entity == nullptr || has_lost_lease(*entity))
+    answer(reader, wire::packed_repeat(reader.request));
+  return reader.stage != Reader::Stage::answered;
+}
+
+// One call at a time leaves the other connections to commits and loads.
+void Followers::send_reads(std::uint32_t database) {
+  constexpr std::size_t kReadsPerCall = 32;
+  Queue& queue = queues_[database];
+  std::vector<Read> reads;
+  std::vector<JournalRange> ranges;
+  for (; !queue.readers.empty() && reads.size() < kReadsPerCall; queue.readers.pop_front()) {
+    const std::shared_ptr<Reader> reader = queue.readers.front().lock();
+    if (reader == nullptr || !may_go_on(*reader)) continue;
+    const std::shared_ptr<Followed> entity = reader->entity.lock();
+    const DurableShard& shard = entity->shard;
+    const Record* const record = loaded_record(shard, entity->id);
+    const std::uint64_t committed =
+        record != nullptr ? record->committed_revision : kMaxWireInteger;
+    if (committed < reader->awaited) {
+      reader->stage = Reader::Stage::waiting;
+      continue;
+    }
+    reads.push_back({reader, committed, entity->commits});
+    ranges.push_back(core::range_for(reader->request, committed));
+    ranges.back().entity = {shard.type(), entity->id, shard.number};
+  }
+  if (reads.empty()) return;
+  queue.busy = true;
+  auto done = [this, &queue, reads = std::move(reads)](Result<std::vector<JournalSlice>> slices) {
+    queue.busy = false;
+    for (std::size_t i = 0; i < reads.size(); ++i) {
+      if (!may_go_on(*reads[i].reader)) continue;
+      slices ? on_slice(reads[i], std::move(slices->at(i)))
+             : answer(*reads[i].reader, slices.error());
+    }
+  };
+  dynamic_cast<JournalReader&>(*link_.database(database))
+      .read_journals(std::move(ranges), link_.completions()->into_pass(std::move(done)));
+}
+
+void Followers::on_slice(const Read& read, JournalSlice slice) {
+  Reader& reader = *read.reader;
+  const wire::EventsRequest& request = reader.request;
+  const std::shared_ptr<Followed> entity = reader.entity.lock();
+  DurableShard& shard = entity->shard;
+  // An entity that was loaded during the read may have a commit that is not acknowledged yet.
+  const Record* const record = loaded_record(shard, entity->id);
+  const bool is_ahead = read.committed == kMaxWireInteger && record != nullptr &&
+                        record->committed_revision < slice.revision;
+  const std::uint64_t last = std::min(slice.revision, read.committed);
+  const Result<wire::EventsPage> page = core::page_for(request, read.committed, std::move(slice));
+  const bool is_current = read.commits == entity->commits && !is_ahead;
+  if (page && request.follows && is_current && page->next.revision == last)
+    entity->end = page->next;
+  if (is_ahead || (page && page->events.empty() && request.waits)) {
+    reader.stage = is_current ? Reader::Stage::waiting : Reader::Stage::due;
+    return queue_due(*entity);
+  }
+  if (page && request.waits) return answer(reader, wire::packed(*page));
+  const Result<std::string> outcome =
+      page ? Result<std::string>(wire::packed(*page)) : page.error();
+  Batch& check = table_.batch(shard);
+  check.usage.add(1, outcome ? outcome->size() : 0);
+  Send send = [this, held = read.reader, outcome](bool leased) {
+    if (may_go_on(*held)) answer(*held, leased ? outcome : wire::packed_repeat(held->request));
+  };
+  shard.entities.output.queue.hold(check.barrier, HeldSend{std::move(send), 0});
+}
+
+// The caller keeps the reader alive.
+void Followers::answer(Reader& reader, const Result<std::string>& outcome) {
+  reader.stage = Reader::Stage::answered;
+  if (const std::shared_ptr<Followed> entity = reader.entity.lock())
+    std::erase_if(entity->readers, [&reader](const auto& one) { return one.get() == &reader; });
+  open_ -= reader.callers.size();
+  for (const ReplyAddress& to : std::exchange(reader.callers, {}))
+    calls_.answer(to, outcome ? ReplyView{Errc::ok, {}, *outcome} : ReplyView::of(outcome.error()));
+}
+
+}  // namespace shardbus::runtime

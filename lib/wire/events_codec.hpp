@@ -1,0 +1,58 @@
+// The payloads with which events are followed and read (EVENTS.md).
+#pragma once
+
+#include "base/model/journal.hpp"
+#include "wire/watch_codec.hpp"
+
+namespace shardbus::wire {
+
+// Of an event. It leaves room for the page around it.
+inline constexpr std::size_t kFollowedBytesMax = kWatchedBytesMax - 256;
+
+// A place in an entity's history.
+struct EventPosition {
+  enum class Kind : std::uint8_t { revision, cursor, oldest, now };
+
+  static EventPosition of(const store::Event& event) {
+    return {Kind::cursor, event.revision, event.epoch, event.time_ms};
+  }
+  static std::optional<EventPosition> parse(std::string_view text);
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] bool has_revision() const { return kind <= Kind::cursor; }
+  friend bool operator==(const EventPosition&, const EventPosition&) = default;
+
+  Kind kind = Kind::revision;
+  std::uint64_t revision = 0;
+  // With a cursor. A database that went back in time may use a revision and an epoch again.
+  std::uint64_t epoch = 0;
+  std::int64_t time_ms = 0;
+};
+
+struct EventsRequest {
+  static constexpr std::uint32_t kLimitMax = 1000;
+
+  friend bool operator==(const EventsRequest&, const EventsRequest&) = default;
+
+  EventPosition from{};
+  std::uint32_t limit = kLimitMax;
+  bool backwards = false;
+  bool follows = false;
+  bool waits = false;    // its follower has had a first page, so an empty one is of no use
+  bool resumes = false;  // its follower knows that the type exists
+};
+
+struct EventsPage {
+  EventPosition next;
+  std::vector<store::Event> events{};
+};
+
+// For a watch of kFollow or kHistory. Errors: invalid_argument.
+Result<EventsRequest> parse_events_request(const WatchRequest& watch);
+// As a WatchRequest. Equal requests give equal bytes.
+std::string packed(std::string_view type, const EventsRequest& request);
+// As a WatchAnswer.
+std::string packed(const EventsPage& page);
+// The WatchAnswer that has its sender ask again.
+std::string packed_repeat(const EventsRequest& request);
+
+}  // namespace shardbus::wire
