@@ -22,6 +22,7 @@ type message struct {
 	deadline    time.Time
 	left        time.Duration // until then, when it was last looked at
 	repeat      bool          // an earlier attempt may have taken effect
+	readsEvents bool          // it is the ask of a watch whose values are pages of events
 	correlation uint64
 	session     *session // that it was sent on
 	tellsBefore uint64
@@ -86,9 +87,11 @@ func (m *message) objection(s *session) *Error {
 	return m.fits(s.welcome)
 }
 
-// explain replaces the error of a node that is too old to know the ask's reserved type.
+// explain replaces the error of a node that is too old to know the ask's reserved type or method.
 func (m *message) explain(err *Error) *Error {
 	switch node := &m.session.welcome; {
+	case err.Code == ErrInvalidArgument && m.readsEvents && !node.enqueue:
+		return fail(ErrVersionMismatch, "node %s cannot read events; upgrade it to 0.4.0", node.node)
 	case err.Code != ErrNoSuchType:
 	case m.typeName == watchType && !node.calls:
 		return fail(ErrVersionMismatch, "the node has no watches; upgrade it to 0.3.0")

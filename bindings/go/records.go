@@ -230,7 +230,7 @@ func (r *reader) unknownKey(key []byte, s *shape) error {
 		return err
 	}
 	expected := declaredVariants().names[s.Type]
-	if expected == "" && r.strict {
+	if expected == "" && (r.strict || r.named) {
 		expected = s.Name()
 	}
 	if name, _ := value.(str); expected != "" && string(name) != expected {

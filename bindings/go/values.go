@@ -21,6 +21,7 @@ type rules struct {
 	exact    bool // a value that would come back changed is refused
 	allKeys  bool // a key without a field is refused, since the next save would drop it for good
 	strict   bool // Type.StrictState
+	named    bool // a $type must be the name of its struct, even outside a Variant
 	upgraded bool // the data is the result of an Upgrade
 	checked  bool // it is a payload for a defined type, so nil and unknown keys are not ignored
 
@@ -34,6 +35,7 @@ type rules struct {
 
 var (
 	storing   = rules{stored: true, exact: true, allKeys: true}
+	following = rules{stored: true, exact: true, named: true}
 	upgrading = rules{stored: true}
 )
 

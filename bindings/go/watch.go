@@ -35,12 +35,14 @@ type watch struct {
 	peer    *peer
 	watched *message
 	cursor  []byte
+
+	readsEvents bool
 }
 
 func (w *watch) next(ctx context.Context) (value []byte, _ *Error) {
 	for m := w.watched; value == nil; {
 		reply, err := w.peer.read(ctx, message{typeName: watchType, id: m.id, method: "next",
-			payload: pack(m.typeName, m.method, m.payload, w.cursor)})
+			payload: pack(m.typeName, m.method, m.payload, w.cursor), readsEvents: w.readsEvents})
 		if err != nil {
 			return nil, err
 		}

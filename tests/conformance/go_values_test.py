@@ -13,7 +13,7 @@ from toolchain import ROOT, run
     pytest.param(ROOT / "bindings/go", "Test", marks=pytest.mark.full),
     (pathlib.Path(__file__).parent / "go", "TestValues"),
     (pathlib.Path(__file__).parent / "go", "TestTurns"),
-    (pathlib.Path(__file__).parent / "go", "Test(Slots|Overload|Closing|Enqueue|Causes)"),
+    (pathlib.Path(__file__).parent / "go", "Test(Slots|Overload|Closing|Enqueue|Causes|Follow)"),
     (pathlib.Path(__file__).parent / "go", "Test(ADefined|AddedState|ARenamed)")],
     ids=["units", "applications", "turns", "sessions", "releases"])
 def test_go_stores_what_it_acknowledges(module: pathlib.Path, prefix: str) -> None:

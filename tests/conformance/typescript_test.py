@@ -25,7 +25,7 @@ def test_against_a_mock_node(suite):
     run("node", tests, timeout=300)
 
 
-@pytest.mark.parametrize("suite", ["testing", "rebuilding", "define", "releases"])
+@pytest.mark.parametrize("suite", ["testing", "rebuilding", "define", "releases", "follow"])
 def test_the_test_kit(suite):
     tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
     run("node", tests, timeout=300, env=environment(SHARDBUS_BIN_DIR=str(BIN)))

@@ -26,6 +26,7 @@ from .error_table import ALL as _ALL_ERRORS
 from .errors import Refusal, ShardbusError, error_from_code
 from .client.events import AsyncEventSubscription, EventSubscription
 from .hotkeys.flights import ReadCacheStats
+from .client.follower import AsyncFollower, CommittedEvent, Follower
 from .hashing import shard_of
 from .marks import (batch, cancellable, on_activate, on_deactivate, on_dead_letter, read_only,
                     redelivery, reentrant)
@@ -65,5 +66,6 @@ __all__ = [
     "CallingEntity", "cancellable", "AsyncTypedEntity", "TypedEntity", "Map",
     "DeadLetter", "Redelivery", "StopReport", "UncleanStop", "on_dead_letter", "redelivery",
     "AsyncWatch", "Results", "Row", "Watch", "define",
+    "AsyncFollower", "CommittedEvent", "Follower",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

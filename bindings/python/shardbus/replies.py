@@ -79,14 +79,24 @@ def pack_rejection(error: Rejected) -> bytes:
     return name.encode() + b"\0" + details
 
 
+def _reads_events(watch_request: bytes) -> bool:
+    try:
+        return wire.as_list(packing.unpack(watch_request), 2)[1] in (wire.FOLLOW, wire.HISTORY)
+    except (DecodeFailed, wire.Malformed):
+        return False
+
+
 def decode_error(answer: wire.Reply, type_name: str = "",
-                 node: wire.Welcome | None = None) -> ShardbusError:
+                 node: wire.Welcome | None = None, payload: bytes = b"") -> ShardbusError:
     """`type_name` is what was asked. A `node` does not know the types of features that it lacks."""
     if answer.code == NoSuchType.code and node is not None:
         if type_name == wire.WATCH_TYPE and not node.calls:
             return VersionMismatch(f"node {node.node.name} does not support watches; upgrade it")
         if type_name == wire.ENQUEUE_TYPE and not node.enqueue:
             return VersionMismatch(f"node {node.node.name} does not support enqueue; upgrade it")
+    if (answer.code == InvalidArgument.code and node is not None and not node.enqueue
+            and type_name == wire.WATCH_TYPE and _reads_events(payload)):
+        return VersionMismatch(f"node {node.node.name} cannot read events; upgrade it to 0.4.0")
     if answer.code != Rejected.code:
         failure = error_from_code(answer.code, answer.text)
         if answer.retry_after_ms is not None:

@@ -32,6 +32,12 @@ function parseUuid(value: unknown): string | undefined {
   return UUID.test(text) ? text : undefined;
 }
 
+/** If a declared field is missing, an unknown one may be its other name. */
+function mayDrop(unknown: string, pairs: Pairs, { fields }: RecordForm): boolean {
+  return unknown.startsWith("$") || [...fields].every(
+    ([name, { kind }]) => kind === "optional" || pairs.some(([key]) => key === name));
+}
+
 export class Builder {
   readonly #path: Path;
   readonly #stored: boolean;
@@ -57,7 +63,8 @@ export class Builder {
   }
 
   #misfit(value: unknown, why: string, ...further: unknown[]): Error {
-    const remedy = this.#stored ? "raise version and convert it in upgradeState or upgradeEvent"
+    const remedy = this.rules.followed ? "read it with an eventShape that fits"
+      : this.#stored ? "raise version and convert it in upgradeState or upgradeEvent"
       : "change what is sent, or the declaration";
     return this.#path.error(value instanceof Entries ? new Map(value.pairs) : value,
       `${why}, so ${remedy}`, ...further);
@@ -171,7 +178,7 @@ export class Builder {
       } else if (field) {
         const built = this.#child(name, item, field, defaults?.[name]);
         if (built !== undefined || !staysUnset(field, this.rules)) record[name] = built;
-      } else if (this.#stored) {
+      } else if (this.#stored && !(this.rules.followed && mayDrop(name, pairs, form))) {
         throw this.#misfit(item, "no such field is declared", name);
       }
     }

@@ -31,6 +31,8 @@ export interface Message {
   headers: Headers | null;
   /** An earlier attempt may have taken effect, so only a node that deduplicates may get it. */
   repeats?: boolean;
+  /** It is the ask of a watch whose values are pages of events. */
+  readsEvents?: boolean;
   /** The activation that sends it. */
   origin?: {
     readonly host: { readonly session: Session }; readonly revoked: boolean; openAsks: number;
@@ -306,9 +308,13 @@ export class Calls {
   }
 }
 
-/** To an older node, a reserved type is one that nobody hosts. */
+/** To an older node, a reserved type is one that nobody hosts, and `$follow` is no read. */
 function missingFeature({ message, sentOn }: Call,
                         { code }: ShardbusError): ShardbusError | undefined {
+  if (code === "invalid_argument" && message.readsEvents && sentOn && !sentOn.has("enqueue")) {
+    return new ShardbusError("version_mismatch",
+      `the node ${sentOn.endpoint} cannot read events; upgrade it to 0.4.0`);
+  }
   const needed = RESERVED_TYPES.get(message.type);
   if (code !== "no_such_type" || !needed || !sentOn || sentOn.has(needed.feature)) return undefined;
   return new ShardbusError("version_mismatch", `the node ${sentOn.endpoint} ${needed.text}`);

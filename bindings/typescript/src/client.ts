@@ -61,8 +61,8 @@ export class Client implements AsyncDisposable {
   }
 
   /** Returns a reference; nothing is sent. Messages to one entity are handled in order. */
-  entity<Methods = AnyMethods>(type: string | EntityType<Methods>,
-                               id: EntityId): EntityRef<Methods> {
+  entity<Methods = AnyMethods, Event = unknown>(type: string | EntityType<Methods, unknown, Event>,
+                                                id: EntityId): EntityRef<Methods, Event> {
     return new EntityRef(this.#route, type, id);
   }
 

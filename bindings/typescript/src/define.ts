@@ -104,6 +104,6 @@ export function define<
 >(name: string, declaration: Declaration<StateShape, State, Events, Payloads, Replies, Writes,
                                          Reads, View, ViewShape>):
     EntityType<ShapedMethods<Known<Writes> & Known<Reads>, Payloads, Replies>,
-               unknown extends ViewShape ? Plain<View, string> : View> {
+               unknown extends ViewShape ? Plain<View, string> : View, EventOf<Events>> {
   return new EntityType(name, definitionOf(name, declaration as unknown as Declaration), true);
 }

@@ -1,6 +1,10 @@
 import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ShardbusError } from "./errors.js";
+import {
+  type CommittedEvent, firstPage, Follower, type FollowOptions, type HistoryOptions, type Page,
+  position,
+} from "./follower.js";
 import { discardSlots, isSlotId } from "./id-slots.js";
 import type { Reads } from "./reads.js";
 import type { Rejected } from "./rejected.js";
@@ -9,7 +13,7 @@ import { type Rules, rulesFor } from "./rules.js";
 import type { ValueOf } from "./shape.js";
 import { PLAIN, read, write } from "./values.js";
 import { Watch, type WatchOptions } from "./watch.js";
-import { ENQUEUE_TYPE, type Headers, PAYLOAD_BYTES } from "./wire.js";
+import { ENQUEUE_TYPE, FOLLOW, type Headers, HISTORY, PAYLOAD_BYTES } from "./wire.js";
 import { unowned } from "./work.js";
 
 /** A string stands for its UTF-8. At most 256 bytes. */
@@ -94,20 +98,25 @@ export function packPayload(value: unknown, rules = PAYLOAD): Uint8Array {
     `the payload has ${payload.length} bytes, limit ${PAYLOAD_BYTES}; send it in parts`);
 }
 
+interface KnownType {
+  name: string;
+  replies?: ReadonlyMap<string, Rules>;
+  codec?: { eventRules: Rules };
+}
+
 /** The address of one entity. `Methods` maps each method to `(payload) => reply`. */
-export class EntityRef<Methods = AnyMethods> {
+export class EntityRef<Methods = AnyMethods, Event = unknown> {
   readonly type: string;
   readonly #id: Uint8Array;
   readonly #route: Route;
-  readonly #replies?: ReadonlyMap<string, Rules>;
+  readonly #known?: KnownType;
 
   /** Use `Client.entity` or `Context.entity`. */
-  constructor(route: Route, type: string | { name: string; replies?: ReadonlyMap<string, Rules> },
-              id: EntityId) {
+  constructor(route: Route, type: string | KnownType, id: EntityId) {
     this.type = check.text("the type", typeof type === "object" ? type?.name : type, 1, 64);
     this.#id = check.bytes("the id", id, 256);
     this.#route = route;
-    if (typeof type === "object") this.#replies = type.replies;
+    if (typeof type === "object") this.#known = type;
   }
 
   /** Calls a method and resolves to its reply. Rejects with a ShardbusError. */
@@ -177,6 +186,39 @@ export class EntityRef<Methods = AnyMethods> {
       this.#replyRules(method, options.replyShape), options.signal);
   }
 
+  /**
+   * Yields the committed events. Nothing is sent before the first read, so "now" is the time of
+   * that. Throws for a handler's reference.
+   */
+  follow<Declared = unknown>(options?: FollowOptions & { eventShape?: Declared }):
+    Follower<unknown extends Declared ? Event : NoInfer<ValueOf<Declared>>>;
+  follow({ after, eventShape, signal }: FollowOptions = {}): Follower {
+    return new Follower(this.#pages(FOLLOW, { after: position("after", after) }, signal),
+      this.#eventRules(eventShape), signal);
+  }
+
+  /** Reads one page of events. Large ones make it shorter, so only an empty page is the end. */
+  history<Declared = unknown>(options?: HistoryOptions & { eventShape?: Declared }):
+    Promise<CommittedEvent<unknown extends Declared ? Event : NoInfer<ValueOf<Declared>>>[]>;
+  async history(options: HistoryOptions = {}): Promise<CommittedEvent[]> {
+    const { after, before, limit, eventShape, signal, timeoutMs = 5000 } = options;
+    const query = { after: position("after", after), before: position("before", before), limit };
+    return firstPage(this.#pages(HISTORY, query, signal), this.#eventRules(eventShape),
+      check.duration("timeoutMs", timeoutMs));
+  }
+
+  #pages(method: string, query: object, signal?: AbortSignal): Watch<Page> {
+    const { reads } = this.#route;
+    if (reads) return new Watch(reads, this.#message(method, query, {}), undefined, signal);
+    throw new ShardbusError("invalid_argument",
+      `a handler's reference cannot read the events of ${this.type}; use that of a Client`);
+  }
+
+  #eventRules(shape: unknown): Rules {
+    const own = shape === undefined ? this.#known?.codec?.eventRules : undefined;
+    return { ...own ?? rulesFor("event", "stored", shape, false, true), followed: true };
+  }
+
   /** Starts the entity. Resolves to true if it was not active. */
   activate(options?: AskOptions): Promise<boolean> {
     return this.#ask("$activate", null, options) as Promise<boolean>;
@@ -213,7 +255,8 @@ export class EntityRef<Methods = AnyMethods> {
   }
 
   #replyRules(method: string, shape: unknown): Rules | undefined {
-    return shape === undefined ? this.#replies?.get(method) : rulesFor("reply", "sent", shape);
+    return shape === undefined ? this.#known?.replies?.get(method)
+      : rulesFor("reply", "sent", shape);
   }
 
   #message(method: string, payload: unknown, options: TellOptions): Message {

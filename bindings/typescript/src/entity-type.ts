@@ -110,10 +110,11 @@ export type MethodsOf<Table> = {
 };
 
 /** The result of `define`. Pass it to a worker to host it, or to `entity` for typed calls. */
-export class EntityType<Methods = unknown, View = unknown> {
-  /** These two exist only for the type checker. */
+export class EntityType<Methods = unknown, View = unknown, Event = unknown> {
+  /** These three exist only for the type checker. */
   declare readonly methods?: Methods;
   declare readonly view?: View;
+  declare readonly event?: Event;
   readonly shards: number;
   readonly durable: boolean;
   readonly version: number;

@@ -12,6 +12,9 @@ export {
   type DeactivationReason, defineEntity, type Definition, type EntityType,
 } from "./entity-type.js";
 export { type ErrorCode, Refusal, ShardbusError, UndeliveredError } from "./errors.js";
+export type {
+  CommittedEvent, EventPosition, Follower, FollowOptions, HistoryOptions,
+} from "./follower.js";
 export type { Caller } from "./provenance.js";
 export type { Comparison, PageOptions, QueryOptions, Row } from "./queries.js";
 export type { Redelivery } from "./redelivery.js";

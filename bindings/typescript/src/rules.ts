@@ -15,6 +15,8 @@ export interface Rules {
   sortsSets?: boolean;
   /** As `define` has it: an unset field stays unset, and every stored value is portable. */
   defined?: boolean;
+  /** A client reads this stored event, so the fields of a later release are dropped. */
+  followed?: boolean;
 }
 
 export function rulesFor(root: string, use: Use, shape?: unknown, strict = false,

@@ -95,8 +95,8 @@ export class Cluster implements AsyncDisposable {
     readonly close: () => Promise<void>,
   ) {}
 
-  entity<Methods = AnyMethods>(type: string | EntityType<Methods>,
-                               id: EntityId): EntityRef<Methods> {
+  entity<Methods = AnyMethods, Event = unknown>(type: string | EntityType<Methods, unknown, Event>,
+                                                id: EntityId): EntityRef<Methods, Event> {
     return this.client.entity(type, id);
   }
 

@@ -5,7 +5,7 @@ import type { Reads } from "./reads.js";
 import type { Rules } from "./rules.js";
 import { pack, read, unpack } from "./values.js";
 import { onAbort } from "./waiting.js";
-import { WATCH_TYPE } from "./wire.js";
+import { FOLLOW, HISTORY, WATCH_TYPE } from "./wire.js";
 
 export interface WatchOptions {
   /** Ends the watch, which then rejects with the signal's reason. */
@@ -66,6 +66,7 @@ export class Watch<Value> implements AsyncIterableIterator<Value>, Disposable {
     const unlisten = signal && onAbort(signal, () => this.close());
     try {
       return unpack(await reads.ask({ type: WATCH_TYPE, id, method: "next", headers: null,
+        readsEvents: method === FOLLOW || method === HISTORY,
         payload: pack([type, method, payload, cursor]) }, Infinity, this.#ended.signal)) as Answer;
     } catch (error) {
       signal?.throwIfAborted();

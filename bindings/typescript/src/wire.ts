@@ -12,6 +12,8 @@ export const Kind = {
 export const GREETED = 1;
 export const PAYLOAD_BYTES = 1_044_480;
 export const WATCH_TYPE = "$watch";
+/** The watched methods that give pages of events. */
+export const [FOLLOW, HISTORY] = ["$follow", "$history"];
 export const ENQUEUE_TYPE = "$enqueue";
 
 export type Envelope = [kind: number, flags: number, correlation: unknown, ...body: unknown[]];

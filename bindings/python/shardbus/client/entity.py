@@ -20,7 +20,17 @@ from ..session.link import Link
 from ..session.send_queue import WaitingTell
 from ..tracing import OPENTELEMETRY, current_traces, outgoing_headers
 from ..values import convert, packing
+from ..values.events import applied_event_reader, event_reader
 from .defined_types import CLASSES, Wrapped, pack_message
+from .follower import (
+    AsyncFollower,
+    CommittedEvent,
+    Follower,
+    HistoryRead,
+    decode_event,
+    decode_page,
+    position,
+)
 from .id_slots import discard_slots, is_slot_id
 from .retry import RetryPolicy
 from .typed_calls import Calls, reply_reader, type_name_of
@@ -240,6 +250,50 @@ class Entity:
         return (self._caller, make_call(self.type, self.id, method, payload, None),
                 functools.partial(_decode_reply, reply_type=reply_type, type_name=self.type))
 
+    def follow(self, after: int | str = 0, *, event_type: Any = None) -> Follower:
+        """Yields the committed events, once and in order, through moves and lost connections.
+
+        `after` is a revision, an event's cursor, "oldest" or "now". Nothing is sent until an event
+        is wanted, so "now" is the time of that. `event_type` may be a union; it defaults to what
+        `apply` takes if the address was made from a class, and otherwise events are plain values.
+        """
+        return Follower(*self._followed(after, event_type))
+
+    def history(self, after: int | str | None = None, *, before: int | str | None = None,
+                limit: int = 100, event_type: Any = None,
+                timeout: float | None = DEFAULT_TIMEOUT) -> list[CommittedEvent]:
+        """Returns one page of events: those `after` a position, or backwards from `before`.
+
+        `limit` is at most 1,000. Large events make a page shorter, so only an empty one is the end.
+        """
+        with self._history(after, before, limit, event_type) as read:
+            return cast("list[CommittedEvent]", read.next(timeout))
+
+    async def history_async(self, after: int | str | None = None, *,
+                            before: int | str | None = None, limit: int = 100,
+                            event_type: Any = None,
+                            timeout: float | None = DEFAULT_TIMEOUT) -> list[CommittedEvent]:
+        """The awaitable form of `history`."""
+        with self._history(after, before, limit, event_type) as read:
+            return cast("list[CommittedEvent]", await read.next_async(timeout))
+
+    @outcome_of_call
+    def _followed(self, after: object, event_type: Any) -> tuple[Any, ...]:
+        query = {"after": position("after", after)}
+        return (self._caller, make_call(self.type, self.id, wire.FOLLOW, query, None, packing.pack),
+                functools.partial(decode_event, self._event_reader(event_type)))
+
+    @outcome_of_call
+    def _history(self, after: object, before: object, limit: int, event_type: Any) -> HistoryRead:
+        query = {"after": position("after", after), "before": position("before", before),
+                 "limit": limit}
+        return HistoryRead(self._caller,
+                           make_call(self.type, self.id, wire.HISTORY, query, None, packing.pack),
+                           functools.partial(decode_page, self._event_reader(event_type)))
+
+    def _event_reader(self, event_type: Any) -> Callable[[bytes], Any]:
+        return event_reader(event_type)
+
     def tell(self, method: str, payload: Any = None,
              operation: EntityId | None = None) -> None:
         """Sends a message without an answer. Raises Overloaded when too many wait to be sent."""
@@ -299,11 +353,16 @@ class AsyncEntity(Entity):
     tell_wait = Entity.tell_wait_async  # type: ignore[assignment]
     activate = Entity.activate_async  # type: ignore[assignment]
     passivate = Entity.passivate_async  # type: ignore[assignment]
+    history = Entity.history_async  # type: ignore[assignment]
     shard_id = Entity.shard_id_async  # type: ignore[assignment]
 
     def watch(self, method: str, payload: Any = None, *,  # type: ignore[override]
               reply_type: Any = None) -> AsyncWatch:
         return AsyncWatch(*self._watched(method, payload, reply_type))
+
+    def follow(self, after: int | str = 0, *,  # type: ignore[override]
+               event_type: Any = None) -> AsyncFollower:
+        return AsyncFollower(*self._followed(after, event_type))
 
 
 class _HasClass(Entity, Generic[Hosted]):
@@ -328,6 +387,10 @@ class _HasClass(Entity, Generic[Hosted]):
             return caller, call, decode
         read = reply_reader(self._cls, method)
         return caller, call, lambda data: read(decode(data))
+
+    def _event_reader(self, event_type: Any) -> Callable[[bytes], Any]:
+        cls: type = self._cls
+        return applied_event_reader(cls) if event_type is None else event_reader(event_type)
 
     @property
     def call_async(self) -> Hosted:

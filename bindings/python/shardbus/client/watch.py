@@ -21,13 +21,16 @@ if TYPE_CHECKING:
 _Self = TypeVar("_Self", bound="_Watch")
 
 
-class _NextValue:
+class NextValue:
     """Keeps a value until it is taken, so that a timeout or a cancelled task loses none."""
+
+    noun = "watch"
+    late = "no new value within {} s; the watch is still open"
 
     def __init__(self, feed: WatchFeed) -> None:
         self._feed = feed
         self._lock = threading.RLock()  # a signal handler may close the watch
-        self._value: bytes | None = None
+        self._value: Any = None
         self._error: ShardbusError | None = None
         self._wake: Callable[[], None] | None = None
         self._requested = False
@@ -36,13 +39,14 @@ class _NextValue:
     def wanted(self, wake: Callable[[], None]) -> Iterator[bool]:
         """Yields whether the caller has to wait for `wake`."""
         if self._feed.link.inherited:
-            raise Stopped("the watch was opened before a fork; open another in this process")
+            raise Stopped(f"the {self.noun} was opened before a fork; open another in this "
+                          "process")
         self._feed.link.check_started()
         try:
             with self._lock:
                 if self._wake is not None:
                     raise InvalidArgument("another `next` is waiting; give each reader its own "
-                                          "watch")
+                                          f"{self.noun}")
                 self._wake = wake
                 waits = self._value is None and self._error is None
                 if waits and not self._requested:
@@ -53,16 +57,16 @@ class _NextValue:
             if self._wake is wake:
                 self._wake = None
 
-    def take(self, timeout: float | None) -> bytes:
+    def take(self, timeout: float | None) -> Any:
         with self._lock:
             value, self._value = self._value, None
         if self._error is not None:
             raise replies.copy_error(self._error, self._error.text)
         if value is None:
-            raise Timeout(f"no new value within {timeout} s; the watch is still open")
+            raise Timeout(self.late.format(timeout))
         return value
 
-    def received(self, value: bytes | None) -> bool:
+    def received(self, value: Any) -> bool:
         with self._lock:
             self._value, wake = value, self._wake
             self._requested = value is None and wake is not None and self._error is None
@@ -81,12 +85,14 @@ class _NextValue:
 
 
 class _Watch:
-    def __init__(self, caller: Caller, read: Call, decode: Callable[[bytes], Any]) -> None:
+    _holder = NextValue
+
+    def __init__(self, caller: Caller, read: Call, decode: Callable[[Any], Any]) -> None:
         self._caller = caller  # a client is closed when it is collected
         self._target = (read.type, read.id)
         self._decode = decode
         self._feed = WatchFeed(caller._own_link(), read)
-        self._next = _NextValue(self._feed)
+        self._next = self._holder(self._feed)
         self._closed = False
 
     async def next_async(self, timeout: float | None = None) -> Any:
@@ -103,7 +109,7 @@ class _Watch:
         """Ends a loop over the watch; `next` raises Cancelled. Any thread may call it."""
         self._closed = True
         if not self._feed.link.inherited:
-            self._next.ended(Cancelled("the watch is closed"))
+            self._next.ended(Cancelled(f"the {self._next.noun} is closed"))
             self._feed.close()
 
     async def aclose(self) -> None:

@@ -199,7 +199,7 @@ class Channel(abc.ABC):
             return
         self._tells.confirm(tells_before)
         if code:
-            ask.done(None, decode_error(answer, ask.type, self.welcome))
+            ask.done(None, decode_error(answer, ask.type, self.welcome, ask.payload))
         else:
             ask.done(payload, None)
 

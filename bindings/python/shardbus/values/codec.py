@@ -60,10 +60,10 @@ class Declaration(NamedTuple):
 class Codec:
     what = ""
 
-    def __init__(self, declared: Declaration, strict: bool) -> None:
+    def __init__(self, declared: Declaration, strict: bool, skips_unknown: bool = False) -> None:
         self._declared = declared
         self._strict = strict
-        self._rules = Rules(stored=True, checked=strict)
+        self._rules = Rules(stored=True, checked=strict, skips_unknown=skips_unknown)
         self._converter = converter(declared.hint, declared.names, self._rules)
         if self._converter and not strict and declared.is_used_as_dict(declared.hint):
             self._converter = None

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import functools
+import inspect
+import types
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from ..error_table import DecodeFailed, InvalidArgument
@@ -43,9 +46,10 @@ def event_kinds(declared: Declaration) -> dict[str, Any]:
 
 class EventCodec(Codec):
     what = "event"
+    taker = "`apply`"
 
-    def __init__(self, declared: Declaration, strict: bool) -> None:
-        super().__init__(declared, strict)
+    def __init__(self, declared: Declaration, strict: bool, skips_unknown: bool = False) -> None:
+        super().__init__(declared, strict, skips_unknown)
         kinds = {name: kind for name, kind in event_kinds(declared).items()
                  if self._converter or strict or not declared.is_used_as_dict(kind)}
         self._by_name = {name: convert for name, kind in kinds.items()
@@ -99,6 +103,44 @@ class EventCodec(Codec):
             return super()._rebuild(value)
         name = value.pop(CLASS_KEY)
         if not isinstance(name, str) or name not in self._by_name:
-            raise DecodeFailed(f"the event is a {name}, but `apply` takes "
+            raise DecodeFailed(f"the event is a {name}, but {self.taker} takes "
                                f"{', '.join(self._by_name)}")
         return self._by_name[name](value, self.what)
+
+
+class _FollowedCodec(EventCodec):
+    taker = "the reader"
+
+    def read(self, data: bytes) -> Any:
+        return self._rebuild(unpack(data))
+
+
+def _reader(declared: Declaration, strict: bool) -> Callable[[bytes], Any]:
+    """Unlike a recovery, it drops the fields that a later release has added."""
+    exact, tolerant = (_FollowedCodec(declared, strict, skips) for skips in (False, True))
+
+    def read(data: bytes) -> Any:
+        try:  # first, because the keys may be all that tells the members of a union apart
+            return exact.read(data)
+        except DecodeFailed:
+            return tolerant.read(data)
+
+    return read
+
+
+@functools.lru_cache(maxsize=256)
+def event_reader(hint: Any) -> Callable[[bytes], Any]:
+    """Returns what decodes a stored event for a client."""
+    return unpack if hint is None else _reader(Declaration(hint, {}, "event_type"), True)
+
+
+@functools.lru_cache(maxsize=256)
+def applied_event_reader(cls: Any) -> Callable[[bytes], Any]:
+    """The same for the events that a hosted class applies."""
+    apply: Any = getattr(cls, "apply", None)
+    if not callable(apply):
+        return unpack
+    if inspect.isfunction(inspect.getattr_static(cls, "apply")):
+        apply = types.MethodType(apply, cls)
+    return _reader(Declaration.of(apply, "apply", hints.scope_of(cls)),
+                   cls.__shardbus_type__.durability.strict_state)

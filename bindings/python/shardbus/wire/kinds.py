@@ -22,6 +22,7 @@ CLOSE = "close"
 DROP = "drop"
 ENQUEUE = "enqueue"
 WATCH_TYPE = "$watch"
+FOLLOW, HISTORY = "$follow", "$history"  # the watched methods that give pages of events
 ENQUEUE_TYPE = "$enqueue"
 OVERFLOW = 4  # the level of pressure at which a worker refuses tells (PRESSURE.md)
 KEEP, RESUME = 1, 2  # what a turn does with a dormant object (TRANSFER.md)

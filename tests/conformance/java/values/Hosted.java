@@ -35,6 +35,10 @@ final class Hosted implements AutoCloseable {
     return context.entity(context.type() + "_witness", "");
   }
 
+  EntityRef entity() {
+    return worker.entity(name, "a");
+  }
+
   /** Completes with the reply, or with the error's message. */
   CompletableFuture<String> start(String id, String method, Object payload) {
     return worker.entity(name, id).ask(method, payload, Object.class)

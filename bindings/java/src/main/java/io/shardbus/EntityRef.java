@@ -7,10 +7,12 @@ import java.lang.reflect.Type;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import org.msgpack.value.Value;
 
 /**
  * The address of an entity, with settings for calls to it. Immutable and thread-safe.
@@ -168,21 +170,60 @@ public final class EntityRef {
    * @throws ShardbusException TOO_LARGE, or INVALID_ARGUMENT, also for a handler's reference
    */
   public <R> Watch<R> watch(String method, Object payload, Class<R> valueType) {
-    return follow(method, payload, valueType);
+    return openWatch(method, payload, valueType);
   }
 
   /** As {@link #watch(String, Object, Class)}, for a generic type. */
   public <R> Watch<R> watch(String method, Object payload, TypeReference<R> valueType) {
-    return follow(method, payload, valueType.getType());
+    return openWatch(method, payload, valueType.getType());
   }
 
-  private <R> Watch<R> follow(String method, Object payload, Type valueType) {
+  private <R> Watch<R> openWatch(String method, Object payload, Type valueType) {
     Checks.text("the method", method, 0, Wire.METHOD_BYTES);
     Checks.require(sender == null,
         "a handler's reference cannot watch " + type + "." + method + "; use that of a Client");
     byte[] packed = link.codec.encode(payload, link.payloadLimit() - POLL_BYTES);
     return new Watch<>(
         link, new Message(type, id, method, Map.of(), packed), Objects.requireNonNull(valueType));
+  }
+
+  /**
+   * Follows the committed events after a revision. Use a sealed interface for several kinds, or
+   * {@code Object.class} for plain values. The settings of this reference do not apply.
+   *
+   * @throws ShardbusException INVALID_ARGUMENT for a handler's reference
+   */
+  public <E> Follower<E> follow(long after, Class<E> eventType) {
+    return follow(Long.toString(after), eventType);
+  }
+
+  /**
+   * As {@link #follow(long, Class)}, after an event's cursor, "oldest" or "now". Nothing is sent
+   * before the first read, so "now" is the time of that.
+   */
+  public <E> Follower<E> follow(String after, Class<E> eventType) {
+    return new Follower<>(
+        pages(EventPages.FOLLOW, HistoryQuery.after(after).limit(EventPages.LIMIT_MAX), eventType));
+  }
+
+  /**
+   * Reads one page of events within the timeout. Large events make it shorter, so only an empty
+   * page is the end. The future fails with the errors of {@link #follow(long, Class)}.
+   */
+  public <E> CompletableFuture<List<CommittedEvent<E>>> history(
+      HistoryQuery query, Class<E> eventType) {
+    try {
+      return pages(EventPages.HISTORY, query, eventType).first(settings.timeoutMs());
+    } catch (ShardbusException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  private <E> EventPages<E> pages(String method, HistoryQuery query, Class<E> eventType) {
+    Checks.require(sender == null,
+        "a handler's reference cannot read the events of " + type + "; use that of a Client");
+    Value payload = Field.parse(query.packed()).value(); // which no mapper changes
+    return new EventPages<>(link, openWatch(method, payload, Value.class), eventType);
   }
 
   /** Starts the entity. The result is true if it was not active. */

@@ -50,6 +50,8 @@ final class Link {
   private volatile boolean stopping;
   private volatile ShardbusException refusal; // that has stopped the link
   private volatile int payloadLimit = Wire.PAYLOAD_BYTES;
+  private final Supplier<Codec> newEventCodec;
+  private volatile Codec eventCodec;
   private int emptyWakeups;
 
   private Link(Options options, Role role) throws IOException {
@@ -59,6 +61,8 @@ final class Link {
     codec = new Codec(Purpose.MESSAGE, options.portableKeys, options.mapper);
     operationCodec = new Codec(Purpose.OPERATION, options.portableKeys, options.mapper);
     oldOperationCodec = new Codec(Purpose.OLD_OPERATION, options.mapper);
+    final var customizer = options.mapper;
+    newEventCodec = () -> new Codec(Purpose.STATE, customizer);
     boolean differs = role.hasDefinedTypes() && !options.portableKeys;
     definedCodec = differs ? new Codec(Purpose.MESSAGE, true, options.mapper) : codec;
     definedOperationCodec =
@@ -198,6 +202,14 @@ final class Link {
     } else {
       callbacks.execute(task);
     }
+  }
+
+  /** Is made on first use, since few programs read events. A race only makes a spare one. */
+  Codec eventCodec() {
+    if (eventCodec == null) {
+      eventCodec = newEventCodec.get();
+    }
+    return eventCodec;
   }
 
   /** Completes a future of the application where its callbacks may block. */

@@ -11,6 +11,10 @@ record OpenAsk(Call call, Session session) {
         && !session.welcome.hasEnqueue()) {
       call.fail(ErrorCode.VERSION_MISMATCH,
           "node " + session.welcome.node() + " has no stored tells; upgrade it to 0.4.0");
+    } else if (error != null && error.code() == ErrorCode.INVALID_ARGUMENT
+        && !session.welcome.hasEnqueue() && EventPages.isReadBy(call)) {
+      call.fail(ErrorCode.VERSION_MISMATCH,
+          "node " + session.welcome.node() + " cannot read events; upgrade it to 0.4.0");
     } else if (error != null && call.isWatch() && session.handshake.hasBegun()
         && RepeatedRead.isTransient(error.code())) {
       call.done().accept(Watch.ASK_AGAIN, null); // the next node needs no pause

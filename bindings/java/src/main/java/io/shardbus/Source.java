@@ -11,6 +11,8 @@ enum Source {
   /** The input or result of an upgrade. A tree cannot express every kind, so it is converted. */
   UPGRADE,
   STORE,
+  /** A stored event that a client reads, without the keys that a later release has added. */
+  NEWER_EVENT,
   /** A moved state whose unknown keys are dropped. */
   LENIENT_MOVE;
 
@@ -27,6 +29,6 @@ enum Source {
   }
 
   boolean isExact() {
-    return this == STORE || this == LENIENT_MOVE;
+    return this == STORE || this == NEWER_EVENT || this == LENIENT_MOVE;
   }
 }

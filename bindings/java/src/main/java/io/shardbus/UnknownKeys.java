@@ -22,7 +22,7 @@ final class UnknownKeys extends DeserializationProblemHandler {
       context.reportInputMismatch(
           deserializer, "there is no field for the stored key \"%s\"", KeyNames.display(key));
     }
-    if (source == Source.STORE && key.equals(Annotations.TAG)) {
+    if ((source == Source.STORE || source == Source.NEWER_EVENT) && key.equals(Annotations.TAG)) {
       Class<?> type = target instanceof Class<?> named ? named : target.getClass();
       JsonTypeName name = type.getAnnotation(JsonTypeName.class);
       if (!parser.getText().equals(name == null ? type.getSimpleName() : name.value())) {
