@@ -173,7 +173,14 @@ void add_events(CLI::App& app, const Globals& globals) {
   command.add_option("--count", given->count, "Stop after this many events.")
       ->check(CLI::Range(1, 1'000'000'000));
   add_duration(command, "--for", given->duration, "")->description("Stop after this long.");
-  add_stored_events(command, globals, [&globals, given] { follow_events(globals, *given); });
+  const auto limits = [&command, given] {
+    FollowLimits set;
+    if (command.count("--count") > 0) set.count = given->count;
+    if (command.count("--for") > 0) set.duration = given->duration;
+    return set;
+  };
+  add_stored_events(
+      command, globals, [&globals, given] { follow_events(globals, *given); }, limits);
 }
 
 }  // namespace

@@ -26,7 +26,7 @@ set_source_files_properties(${console_source} PROPERTIES SKIP_UNITY_BUILD_INCLUS
 # What every request to the gateway passes is fully optimised.
 add_library(shardbus_gateway OBJECT gateway/admission.cpp gateway/from_json.cpp gateway/gateway.cpp
             gateway/origins.cpp gateway/problem.cpp gateway/query.cpp gateway/routes.cpp
-            gateway/negotiation.cpp gateway/proxies.cpp server/handshakes.cpp
+            gateway/events.cpp gateway/negotiation.cpp gateway/proxies.cpp server/handshakes.cpp
             server/request_head.cpp
             gateway/static_files.cpp gateway/streams.cpp gateway/to_json.cpp server/exchange.cpp
             server/graceful_close.cpp server/message.cpp server/server.cpp text.cpp

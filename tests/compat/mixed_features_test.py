@@ -5,6 +5,7 @@ import sys
 
 import pytest
 import released
+import shardbus
 from cluster import PATIENT
 from daemons import environment
 from enqueue_rollback_test import Mixed
@@ -76,6 +77,20 @@ def test_an_older_coordinator_moves_shards_to_the_release_that_has_a_method(new_
         start_worker(cluster, canary, "next")
         wait_until(lambda: len(plain.admin("releases")["types"][0]["releases"]) == 2)
         assert cluster.coordinator() is old and ask_all(plain, "double") == {2}
+
+
+def test_events_cannot_be_read_while_an_older_broker_is_a_member(new_database):
+    with Mixed("--store", new_database(), "--builtin-persistence=events", *PATIENT) as cluster:
+        old, new = cluster.add("old"), cluster.add("new")
+        cluster.wait_settled()
+        old.ask("counter", "a", "add", {"amount": 1})
+        follow = ("events", "counter", "a", "--follow", "--count=1")
+        for node in (old, new):
+            with pytest.raises(shardbus.VersionMismatch):
+                node.client.entity("counter", "a").history()
+            assert "version_mismatch" in node.ctl(*follow).stderr
+        old.stop()
+        wait_until(lambda: new.ctl(*follow).returncode == 0)
 
 
 def test_a_large_cluster_gossips_in_full_while_an_older_broker_is_a_member():

@@ -20,8 +20,8 @@ namespace {
 
 struct StoreArguments {
   StoreSource source;
-  std::string type, id;
-  bool hex = false;
+  std::string type, id, after = "0";
+  bool hex = false, follows = false;
   Paging paging;
 };
 
@@ -85,6 +85,20 @@ void show_events(const Globals& globals, const StoreArguments& given) {
   print_page(globals, given.source, "events", std::move(events), next);
 }
 
+void run_stored_events(const Globals& globals, StoreArguments given, const FollowLimits& limits) {
+  if (given.follows) {
+    const auto packed_id = json_to_msgpack(entity_key(given).at("id").dump());
+    const std::string id = shardbus::unpack<std::string>(packed_id.value()).value();
+    return follow_entity(globals, given.type, id, given.after, limits);
+  }
+  if (limits.count || limits.duration)
+    fail(Exit::usage, "TYPE excludes --count and --for, unless you add --follow");
+  if (const std::string fault = as_record_number(given.after); !fault.empty())
+    fail(Exit::usage, "--after: " + fault);
+  given.paging.after = std::stoull(given.after);
+  show_events(globals, given);
+}
+
 }  // namespace
 
 void add_store_commands(CLI::App& app, const Globals& globals) {
@@ -108,17 +122,22 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
   add_dead_letters(app, globals);
 }
 
-void add_stored_events(CLI::App& events, const Globals& globals, std::function<void()> follow) {
+void add_stored_events(CLI::App& events, const Globals& globals, std::function<void()> follow,
+                       std::function<FollowLimits()> limits) {
   auto given = std::make_shared<StoreArguments>();
-  auto* type =
-      add_entity_key(events, *given)->excludes("--entities", "--remember", "--count", "--for");
+  auto* type = add_entity_key(events, *given)->excludes("--entities", "--remember");
   add_source(events, given->source);
   add_paging(events, given->paging, "revision");
-  for (const char* flag : {"--hex", "--store", "--after", "--limit", "--all"})
+  events.remove_option(events.get_option("--after"));
+  events.add_option("--after", given->after,
+                    "Start after this revision. With --follow, also a cursor, `oldest` or `now`.");
+  events.add_flag("--follow", given->follows)
+      ->description("Print each event of TYPE ID as a line of JSON, and wait for more.")
+      ->excludes("--store", "--limit", "--all");
+  for (const char* flag : {"--hex", "--store", "--after", "--limit", "--all", "--follow"})
     events.get_option(flag)->needs(type);
-  events.callback([&globals, given, type, follow = std::move(follow)] {
-    if (type->count() == 0) return follow();
-    show_events(globals, *given);
+  events.callback([&globals, given, type, follow = std::move(follow), limits = std::move(limits)] {
+    type->count() == 0 ? follow() : run_stored_events(globals, *given, limits());
   });
 }
 

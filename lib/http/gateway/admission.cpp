@@ -2,6 +2,7 @@
 
 #include <gnutls/crypto.h>
 
+#include "base/model/journal.hpp"
 #include "http/gateway/json.hpp"
 #include "http/gateway/negotiation.hpp"
 #include "http/gateway/problem.hpp"
@@ -35,7 +36,10 @@ std::string cookie_token(const Exchange& exchange) {
 
 access::Rights anonymous_rights() {
   const access::Names all{std::string(access::kAny)};
-  return {.name = "(anonymous)", .call = {{std::string(access::kAny), all}}, .query = all};
+  return {.name = "(anonymous)",
+          .call = {{std::string(access::kAny), all}},
+          .query = all,
+          .follow = all};
 }
 
 }  // namespace
@@ -161,7 +165,7 @@ std::string Admission::cookie_for(const Exchange& exchange, bool store) const {
 bool Admission::check_call(Exchange& exchange, const Caller& caller, const std::string& type,
                            const std::string& method) {
   const access::Rights& rights = *caller.rights;
-  if (type.starts_with('$') || method.starts_with('$'))
+  if (type.starts_with('$') || (method.starts_with('$') && method != kEventsMethod))
     return deny(exchange, 403, rights.name,
                 "names that start with $ are reserved; use shardbusctl");
   if (rights.may_send(type, method)) return check_load(exchange, rights);

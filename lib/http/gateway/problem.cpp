@@ -24,8 +24,10 @@ int status_of(const Status& error) {
       return 404;
     case Errc::operation_conflict:
     case Errc::revision_conflict:
+    case Errc::history_changed:
       return 409;
     case Errc::reply_evicted:
+    case Errc::history_expired:
       return 410;
     case Errc::too_large:
       return 413;

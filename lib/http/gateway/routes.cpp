@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "http/gateway/events.hpp"
 #include "http/gateway/json.hpp"
 #include "http/gateway/negotiation.hpp"
 #include "http/gateway/problem.hpp"
@@ -9,6 +10,7 @@
 #include "http/gateway/static_files.hpp"
 #include "http/openapi/request.hpp"
 #include "http/text.hpp"
+#include "wire/events_codec.hpp"
 #include "wire/trace_context.hpp"
 
 namespace shardbus::http {
@@ -149,6 +151,7 @@ void Routes::call(Exchange& exchange) const {
   std::optional<Caller> caller = admission.authenticate(exchange, stream);
   if (!caller || !admission.check_call(exchange, *caller, target.segments[1], target.segments[3]))
     return;
+  if (target.segments[3] == kEventsMethod) return events(exchange, std::move(*caller), stream);
   // Ignoring these would run the method without the arguments that its caller meant.
   const bool stray_body = reads && (exchange.header("Content-Length").value_or("0") != "0" ||
                                     exchange.header("Transfer-Encoding"));
@@ -174,6 +177,35 @@ void Routes::get(Exchange& exchange, Caller caller, bool stream) const {
                         addressed(exchange, *payload, {}));
   ask(exchange, addressed(exchange, *payload, message_headers(exchange, *payload, wide, "")),
       as_json<to_json>);
+}
+
+void Routes::events(Exchange& exchange, Caller caller, bool stream) const {
+  if (!is_get(exchange)) return exchange.respond(wrong_method("GET, HEAD"));
+  const Result<std::string> query = pack_events_query(exchange, stream);
+  if (!query) return bad_request(exchange, query.error().text());
+  const std::vector<std::string>& path = exchange.target().segments;
+  if (stream)
+    return streams.open(server, exchange, std::move(caller), via,
+                        {path[1], path[2], wire::kFollow, *query});
+  Packed request{"\x94"};
+  request.add(path[1], wire::kHistory);
+  request.add_binary(*query);
+  request.add(msgpack::type::nil_t());
+  history(exchange, request.bytes, Deadline::clock::now() + options.call_timeout);
+}
+
+// An answer without a page says to ask again, as when the shard has moved.
+void Routes::history(Exchange& exchange, const std::string& request, Deadline deadline) const {
+  const auto left = std::chrono::ceil<milliseconds>(deadline - Deadline::clock::now());
+  if (left.count() <= 0) return fail(exchange, {Errc::timeout, "the events did not come in time"});
+  const auto use = [this, request, deadline](Exchange& same, std::string_view payload) {
+    const auto answer = unpack<std::pair<std::string, std::optional<std::string>>>(payload);
+    if (!answer) return fail(same, answer.error());
+    if (!answer->second) return history(same, request, deadline);
+    same.respond(as_json<events_to_json>(*answer->second));
+  };
+  ask_then(exchange, {wire::kWatch, exchange.target().segments[2], wire::kWatchNext, request}, left,
+           use);
 }
 
 void Routes::post(Exchange& exchange, const std::string& client, std::string_view body) const {
@@ -213,18 +245,26 @@ void Routes::fail(Exchange& exchange, const Status& error) const {
       [to = exchange.shared_from_this()](Response why) { to->respond(std::move(why)); });
 }
 
-// The node's thread only copies the reply, and the server's renders it.
 void Routes::ask(Exchange& exchange, const Outgoing& message, Render render) const {
-  via->ask(message, options.call_timeout,
+  ask_then(exchange, message, options.call_timeout,
+           [render](Exchange& same, std::string_view payload) { same.respond(render(payload)); });
+}
+
+// The node's thread only copies the reply, and the server's uses it.
+template <class Use>
+void Routes::ask_then(Exchange& exchange, const Outgoing& message, milliseconds timeout,
+                      Use use) const {
+  via->ask(message, timeout,
            [this, waiting = exchange.shared_from_this(), mailbox = server.mailbox(),
-            reserved = Reservation(server.budget()), render](const ReplyView& reply) mutable {
+            reserved = Reservation(server.budget()),
+            use = std::move(use)](const ReplyView& reply) mutable {
              if (!reserved.resize(reply.payload.size()))
                return mailbox->post([waiting] { waiting->respond(reply_does_not_fit()); });
-             mailbox->post([this, to = std::move(waiting), held = std::move(reserved), render,
-                            status = reply.status(),
+             mailbox->post([this, to = std::move(waiting), held = std::move(reserved),
+                            use = std::move(use), status = reply.status(),
                             payload = std::string(reply.ok() ? reply.payload : "")]() mutable {
                held.release();
-               status ? to->respond(render(payload)) : fail(*to, status);
+               status ? use(*to, payload) : fail(*to, status);
              });
            });
 }

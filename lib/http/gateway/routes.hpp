@@ -24,6 +24,7 @@ struct Routes {
 
  private:
   using Render = Response (*)(std::string_view payload);
+  using Deadline = std::chrono::steady_clock::time_point;
 
   void session(Exchange& exchange) const;
   void health(Exchange& exchange) const;
@@ -31,9 +32,14 @@ struct Routes {
   void query(Exchange& exchange) const;
   void call(Exchange& exchange) const;
   void get(Exchange& exchange, Caller caller, bool stream) const;
+  void events(Exchange& exchange, Caller caller, bool stream) const;
+  void history(Exchange& exchange, const std::string& request, Deadline deadline) const;
   void post(Exchange& exchange, const std::string& client, std::string_view body) const;
   void enqueue(Exchange& exchange, const Outgoing& message) const;
   void ask(Exchange& exchange, const Outgoing& message, Render render) const;
+  // Calls `use(exchange, payload)` with a reply that is no error.
+  template <class Use>
+  void ask_then(Exchange& exchange, const Outgoing& message, milliseconds timeout, Use use) const;
   void fail(Exchange& exchange, const Status& error) const;
 };
 

@@ -1,15 +1,19 @@
 #include "http/gateway/streams.hpp"
 
+#include "http/gateway/events.hpp"
 #include "http/gateway/json.hpp"
 #include "http/gateway/problem.hpp"
 #include "shardbus/watch.hpp"
+#include "wire/events_codec.hpp"
 
 namespace shardbus::http {
 
 struct Streams::Value {
   std::string packed;
+  bool is_page = false;  // of events
   Reservation reserved;
   std::string event{};  // made by the first stream that sends it
+  Status fault{};       // which ends the stream after that
 };
 
 // A change reaches all watchers of an entity with the same bytes. They share one copy and its JSON.
@@ -19,14 +23,15 @@ class Streams::Values {
   explicit Values(std::shared_ptr<Budget> budget) : budget_(std::move(budget)) {}
 
   // Null: there is no room for it.
-  std::shared_ptr<Value> share(std::string_view packed) {
+  std::shared_ptr<Value> share(std::string_view packed, bool is_page) {
     const std::lock_guard lock(mutex_);
     for (const std::weak_ptr<Value>& weak : recent_) {
-      if (auto known = weak.lock(); known && known->packed == packed) return known;
+      if (auto known = weak.lock(); known && known->is_page == is_page && known->packed == packed)
+        return known;
     }
     Reservation reserved(budget_);
     if (!reserved.resize(packed.size())) return nullptr;
-    auto value = std::make_shared<Value>(Value{std::string(packed), std::move(reserved)});
+    auto value = std::make_shared<Value>(Value{std::string(packed), is_page, std::move(reserved)});
     recent_[made_++ % recent_.size()] = value;
     return value;
   }
@@ -48,7 +53,7 @@ class Streams::Stream final : public EventSource, public std::enable_shared_from
         exchange_(exchange),
         caller_(std::move(caller)),
         type_(read.type),
-        method_(read.method),
+        method_(read.method == wire::kFollow ? kEventsMethod : read.method),
         watch_(std::move(via), read) {
     all_.open_.insert(this);
     ++all_.size_;
@@ -59,11 +64,17 @@ class Streams::Stream final : public EventSource, public std::enable_shared_from
   }
 
   void pull() override {
+    if (!fault_) {
+      return server_.mailbox()->post([weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->fail(problem(502, self->fault_));
+      });
+    }
     watch_.next(ReplyCallback([weak = weak_from_this(), values = all_.values_,
+                               is_page = method_ == kEventsMethod,
                                mailbox = server_.mailbox()](const ReplyView& reply) {
       if (weak.expired()) return;
       mailbox->post([weak, status = reply.status(),
-                     value = reply.ok() ? values->share(reply.payload) : nullptr] {
+                     value = reply.ok() ? values->share(reply.payload, is_page) : nullptr] {
         if (const auto self = weak.lock()) status ? self->send(value) : self->explain(status);
       });
     }));
@@ -78,13 +89,16 @@ class Streams::Stream final : public EventSource, public std::enable_shared_from
   void send(const std::shared_ptr<Value>& value) {
     if (!value) return fail(reply_does_not_fit());
     if (value->event.empty()) {
-      const Result<std::string> json = to_json(value->packed);
-      if (!json) return fail(problem(502, json.error()));
-      if (!value->reserved.resize(value->packed.size() + json->size()))
+      Result<std::string> text =
+          value->is_page ? events_to_stream(value->packed, value->fault) : to_json(value->packed);
+      if (!text) return fail(problem(502, text.error()));
+      if (!value->reserved.resize(value->packed.size() + text->size()))
         return fail(reply_does_not_fit());
-      value->event.reserve(json->size() + 8);
-      value->event.append("data: ").append(*json).append("\n\n");
+      value->event.reserve(text->size() + 8);
+      value->is_page ? value->event.append(*text)
+                     : value->event.append("data: ").append(*text).append("\n\n");
     }
+    fault_ = value->fault;
     exchange_.send({value, &value->event});
   }
 
@@ -105,6 +119,7 @@ class Streams::Stream final : public EventSource, public std::enable_shared_from
   const Caller caller_;
   const std::string type_, method_;
   RawWatch watch_;
+  Status fault_;
 };
 
 void Streams::open(Server& server, Exchange& exchange, Caller caller,

@@ -1,4 +1,4 @@
-// Watches as server-sent events.
+// Watches and followers as server-sent events.
 #pragma once
 
 #include <set>

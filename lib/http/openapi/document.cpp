@@ -89,7 +89,8 @@ access::Names OpenApiDocument::granted_methods(const std::string& type) const {
 }
 
 bool OpenApiDocument::concerns(const std::string& type) const {
-  return !type.starts_with('$') && (rights_->may_query(type) || !granted_methods(type).empty());
+  return !type.starts_with('$') &&
+         (rights_->may_query(type) || rights_->may_follow(type) || !granted_methods(type).empty());
 }
 
 void OpenApiDocument::add(const std::string& type, const Json& description, bool has_view) {
@@ -104,6 +105,7 @@ void OpenApiDocument::add(const std::string& type, const Json& description, bool
                      : !name.starts_with('$') && rights_->may_send(type, name))
       add_method(type, name, method);
   }
+  if (declared.value("persistence", "") == "events" && rights_->may_follow(type)) add_events(type);
   if (has_view && rights_->may_query(type)) add_query(type, declared.value("view", Json("any")));
 }
 
@@ -140,6 +142,28 @@ void OpenApiDocument::add_method(const std::string& type, const std::string& nam
       {{"name", "payload"}, {"in", "query"}, {"required", required}, {"content", payload}});
   get["responses"]["200"]["content"]["text/event-stream"] = {
       {"schema", {{"type", "string"}, {"description", "Each event has the reply as JSON."}}}};
+}
+
+// An event may be of any release and version that the type has had, so it has no schema.
+void OpenApiDocument::add_events(const std::string& type) {
+  const Json page =
+      Json::parse(R"({"type": "object", "required": ["events", "next"], "properties": {
+    "next": {"type": ["string", "null"]},
+    "events": {"type": "array", "items": {"type": "object",
+      "required": ["revision", "event", "cursor", "time_ms", "version"],
+      "properties": {"revision": {"type": "integer"}, "event": {}, "cursor": {"type": "string"},
+                     "time_ms": {"type": "integer"}, "version": {"type": "integer"}}}}}})");
+  Json& get = document_["paths"]["/v1/" + path_segment(type) + "/{id}/$events"]["get"] =
+      operation(type, "history", page);
+  get["parameters"] = common_parameters({"id", "limit"});
+  for (const char* const name : {"after", "before"}) {
+    get["parameters"].push_back({{"name", name},
+                                 {"in", "query"},
+                                 {"schema", {{"type", "string"}}},
+                                 {"description", "A revision, a cursor, `oldest` or `now`."}});
+  }
+  get["responses"]["200"]["content"]["text/event-stream"] = {
+      {"schema", {{"type", "string"}, {"description", "Each message has one event as JSON."}}}};
 }
 
 void OpenApiDocument::add_query(const std::string& type, const Json& view) {

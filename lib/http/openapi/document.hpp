@@ -24,6 +24,7 @@ class OpenApiDocument {
  private:
   [[nodiscard]] access::Names granted_methods(const std::string& type) const;
   void add_method(const std::string& type, const std::string& name, const Json& method);
+  void add_events(const std::string& type);
   void add_query(const std::string& type, const Json& view);
   Json operation(const std::string& type, const std::string& name, Json reply);
 

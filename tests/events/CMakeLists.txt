@@ -1,0 +1,5 @@
+# What nodes promise to the readers of events, with Python workers and real databases.
+
+set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
+shardbus_python_test(events rates SCRIPT rates_bench.py FULL ALONE)
+shardbus_python_test(events nodes REST *_test.py COST 20)
