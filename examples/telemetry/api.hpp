@@ -38,6 +38,7 @@ struct Credited {
   std::uint64_t wh = 0;
   MSGPACK_DEFINE_MAP(wh)
 };
+using SiteEvent = std::variant<Consumed, Credited>;
 struct Total {};
 
 struct Site {

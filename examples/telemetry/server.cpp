@@ -29,18 +29,37 @@ awaitable<void> follow(tcp::socket& socket, shardbus::Watch<std::uint64_t>& tota
   }
 }
 
+// Unlike a watch, it skips nothing, and a peer can resume from the last cursor that it has read.
+awaitable<void> audit(tcp::socket& socket, shardbus::Follower<telemetry::SiteEvent>& events) {
+  for (bool open = true; open;) {
+    const auto one = co_await shardbus::async_next(events, use_awaitable);
+    open = one.has_value();
+    const auto wh = [](const auto& event) { return line_of(event.wh); };
+    const std::string line =
+        open ? one->cursor + (one->event.index() == 0 ? " +" : " -") + std::visit(wh, one->event)
+             : line_of(one.error());
+    co_await async_write(socket, asio::buffer(line), use_awaitable);
+  }
+}
+
 awaitable<void> serve(tcp::socket socket, const shardbus::Node& node) {
   for (std::string input;;) {
     const std::size_t size =
         co_await async_read_until(socket, asio::dynamic_buffer(input, 1024), '\n', use_awaitable);
     std::istringstream words(input.substr(0, size));
     input.erase(0, size);
-    std::string command, id, answer = "usage: report DEVICE SITE WH | watch SITE\n";
+    std::string command, id,
+        answer = "usage: report DEVICE SITE WH | watch SITE | audit SITE AFTER\n";
     telemetry::Reading reading;
     if (words >> command >> id && command == "watch") {
       auto totals = node.entity<telemetry::Site>(id).watch(telemetry::Total{});
       // The watch is cancelled when the peer closes the connection, or sends anything.
       co_await (follow(socket, totals) || socket.async_wait(tcp::socket::wait_read, use_awaitable));
+      co_return;
+    }
+    if (std::string after; command == "audit" && words >> after) {
+      auto events = node.entity<telemetry::Site>(id).follow<telemetry::SiteEvent>(after);
+      co_await (audit(socket, events) || socket.async_wait(tcp::socket::wait_read, use_awaitable));
       co_return;
     }
     if (command == "report" && words >> reading.site >> std::ws && words.peek() != '-' &&

@@ -104,6 +104,7 @@ def test_telemetry_keeps_its_totals_and_stops_with_a_watcher(tmp_path):
             connection.sendall(line.encode() + b"\n")
             return connection.makefile()
 
+    cursor = "0"
     for start in (0, 30):
         with subprocess.Popen([BIN / "example_telemetry", f"sqlite:{tmp_path}/a.db", "0"],
                               stdout=subprocess.PIPE, text=True, env=environment()) as server:
@@ -117,6 +118,9 @@ def test_telemetry_keeps_its_totals_and_stops_with_a_watcher(tmp_path):
                     with send(f"report m1 mill {counter}") as answers:
                         assert answers.readline().startswith(answer)
                 assert int(totals.readline()) == start + 30
+                with send(f"audit mill {cursor}") as events:
+                    cursor, change = events.readline().split()
+                assert (cursor[0], change) == ("2" if start else "1", "+30")
             finally:
                 server.terminate()
             assert server.wait(30) == 0
