@@ -19,7 +19,8 @@ def faults(cluster, server, first):
         wait_until(lambda: cluster.ctl(*words).returncode == 0, words)
 
     def change_database():
-        order("store", "add", "second", server.new_database(), "--store", first)
+        second = server.new_database().replace(f":{server.password}", "")
+        order("store", "add", "second", second, "--store", first)
         order("store", "move", "counter", "--to", "second", "--store", first)
         order("store", "move", "counter", "--drop-source", "--store", first)
 
@@ -80,8 +81,9 @@ async def run(cluster, planned, entities):
 
 @pytest.mark.full
 @pytest.mark.parametrize("entities", [4, 500])
-def test_every_follower_gets_each_event_once_and_in_order(entities):
+def test_every_follower_gets_each_event_once_and_in_order(entities, monkeypatch):
     with Postgres() as server:
+        monkeypatch.setenv("PGPASSWORD", server.password)
         first = server.new_database()
         with Cluster("--store", first, "--builtin-persistence=events", "--failure-timeout=20s",
                      fixed=True) as cluster:
