@@ -65,6 +65,6 @@ shardbus_fuzz(access
 set(gateway gateway/from_json.cpp gateway/origins.cpp gateway/query.cpp gateway/to_json.cpp
     server/message.cpp text.cpp)
 list(TRANSFORM gateway PREPEND ../../lib/http/)
-shardbus_fuzz(gateway SOURCES ${gateway} ../../lib/api/condition_text.cpp
+shardbus_fuzz(gateway SOURCES ${gateway}
               LIBRARY base/errors.cpp json/packer.cpp json/writer.cpp transport/endpoint.cpp
-                      transport/ip_address.cpp wire/text.cpp)
+                      transport/ip_address.cpp wire/text.cpp api/condition_text.cpp)
