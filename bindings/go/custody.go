@@ -113,9 +113,8 @@ func (t *turn) recover() error {
 		a.rebase(a.packUnused())
 	}
 	events := k.persistence == PersistEvents
-	a.firstSnapshot = events && a.isNew && a.needsFirstSnapshot(a.baseline.state)
-	if a.firstSnapshot {
-		a.initial = a.baseline.state
+	if events && a.isNew && a.needsFirstSnapshot(a.baseline.state) {
+		a.firstSnapshot, a.initial = true, a.baseline.state
 		if a.baseline.restore(k, a.id).state == nil { // its first events may complete it
 			a.initial = []byte{}
 		}

@@ -97,11 +97,14 @@ func (o *object) addView(c *changes) (err error) {
 func (o *object) recover(record []byte) error {
 	var p parser
 	tree, err := newTreeReader(record).read(maxDepth)
-	items := p.array(tree, 5, 5)
+	items := p.array(tree, 5, 6)
 	o.revision, o.stateRevision = p.integer(items[0]), p.integer(items[1])
 	version, state, events := p.integer(items[2]), p.bytes(items[3]), p.list(items[4])
 	if err != nil || p.bad {
 		return errors.New("the node sent no readable stored data")
+	}
+	if k := o.kind; items[5] != nil && k.hasNew { // an added field is in no snapshot
+		o.firstSnapshot = o.needsFirstSnapshot(k.tryPack(k.newState(o.id)))
 	}
 	if o.isNew = state == nil && len(events) == 0; state != nil {
 		state, err = o.upgrade("State", o.kind.upgradeState, version, state)

@@ -72,10 +72,10 @@ Errc decode(const Envelope& in, Drop& out) {
   return from.error();
 }
 
-std::string encode_recovery(const Recovery& recovery) {
+std::string encode_recovery(const Recovery& recovery, bool unfixed) {
   std::string out;
   Writer to(out);
-  to.array(5);
+  to.array(unfixed ? 6 : 5);
   to.uint(recovery.revision);
   to.uint(recovery.state.revision);
   to.uint(recovery.state.version);
@@ -86,6 +86,7 @@ std::string encode_recovery(const Recovery& recovery) {
     to.uint(event.version);
     to.bin(event.data);
   }
+  if (unfixed) to.boolean(true);
   return out;
 }
 

@@ -28,7 +28,7 @@ struct Drop {
 void encode(std::string& out, const Drop& drop);
 Errc decode(const Envelope& in, Drop& out);
 
-std::string encode_recovery(const Recovery& recovery);
+std::string encode_recovery(const Recovery& recovery, bool unfixed = false);
 // Refuses any message that could not be sent, since it would stay in the outbox.
 Errc decode_changes(std::string_view data, Changes& out);
 

@@ -7,6 +7,7 @@ import os
 import random
 from concurrent.futures import ThreadPoolExecutor
 
+import msgpack
 import pytest
 from model.deployment import Deployment
 from model.encoding import RECEIVER
@@ -24,7 +25,7 @@ SHRINKING_PATIENCE = 5
 
 @pytest.fixture(name="play")
 def fixture_play(name, tmp_path_factory):
-    def play(drawn, patience=PATIENCE):
+    def play(drawn, patience=PATIENCE, inspect=lambda _: None):
         with Deployment(name, drawn, tmp_path_factory.mktemp("model"), store, patience) as deployed:
             deployed.start()
             played = [Playback(deployed, one, f"h{number}") for number, one in enumerate(drawn)]
@@ -32,6 +33,7 @@ def fixture_play(name, tmp_path_factory):
                 list(threads.map(Playback.run, played))
             if not any(one.failure for one in played):
                 assert deployed.dead_letters() == []
+                inspect(deployed)
                 for kind in deployed.types.values():
                     assert deployed.row(RECEIVER, kind)["revision"] == sum(
                         one.oracle.stored.hook_tells for one in played if one.type == kind)
@@ -70,6 +72,16 @@ def test_an_added_field_counts_the_first_events_of_an_entity_born_in_a_rollback(
                              {"random", "on_activate"})
              for earlier in ((), (Action("ask", counted), Action("ask", (Step("erase"),))))]
     assert [one.failure for one in play(drawn)] == [None] * len(drawn)
+
+
+def test_a_write_fixes_an_added_field_with_a_random_default(play):
+    def inspect(deployed):
+        assert msgpack.unpackb(deployed.row("model0", "h0")["state"])["salt"]
+
+    write = Action("ask", (Step("emit", "a", 1),))
+    drawn = History(frozenset({"events", "releases", "define", "random"}),
+                    (write, Action("roll_out"), write))
+    assert play([drawn], inspect=inspect)[0].failure is None
 
 
 @pytest.mark.full

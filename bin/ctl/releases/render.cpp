@@ -19,7 +19,8 @@ std::string effect_in_words(const Json& effect) {
   if (effect == "conflict") return ": stored data would not load";
   if (effect == "breaks_callers") return ": existing callers may fail";
   if (effect == "routed") return ": whatever uses it needs a host that has it";
-  if (effect == "replayed") return ": older hosts leave it out, and it is rebuilt from the events";
+  if (effect == "replayed")
+    return ": older hosts leave it out, and it counts from the last snapshot";
   if (effect == "carried") return ": older hosts do not see it, and their writes keep it";
   return ": " + cell(effect);
 }

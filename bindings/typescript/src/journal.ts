@@ -13,7 +13,7 @@ import { unpack, write } from "./values.js";
 const SMALL_BYTES = 512;
 
 type Stored = [revision: number, stateRevision: number, stateVersion: number,
-  state: Uint8Array | null, events: [version: number, event: Uint8Array][]];
+  state: Uint8Array | null, events: [version: number, event: Uint8Array][], unfixed?: boolean];
 
 export class Journal {
   state: unknown;
@@ -59,10 +59,10 @@ export class Journal {
   /** Takes the state element of an activate. */
   restore(data: Uint8Array): void {
     if (!this.type.durable) return this.#load(this.type.version, data);
-    const [revision, stateRevision, version, state, events] = unpack(data) as Stored;
+    const [revision, stateRevision, version, state, events, unfixed] = unpack(data) as Stored;
     const { codec, definition: { persistence }, snapshotEvery } = this.type;
     this.isNew = !state && !events.length;
-    const varies = persistence === "events" && this.isNew
+    const varies = persistence === "events" && (this.isNew || !!unfixed)
       && codec.initial!.needsSnapshot(this.state, snapshotEvery > 0);
     this.#initial = varies ? this.#trySave() ?? NOTHING : undefined;
     if (state) this.#load(version, state);

@@ -16,7 +16,7 @@ const EFFECTS = new Map([
   ["conflict", ": stored data would not load"],
   ["breaks_callers", ": existing callers may fail"],
   ["routed", ": whatever uses it needs a host that has it"],
-  ["replayed", ": older hosts leave it out, and it is rebuilt from the events"],
+  ["replayed", ": older hosts leave it out, and it counts from the last snapshot"],
   ["carried", ": older hosts do not see it, and their writes keep it"],
 ]);
 

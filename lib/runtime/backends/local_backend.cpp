@@ -1,6 +1,7 @@
 #include "runtime/backends/local_backend.hpp"
 
 #include "base/raised.hpp"
+#include "core/release/unfixed_fields.hpp"
 #include "runtime/backends/local_storage.hpp"
 #include "runtime/entity/turn_work.hpp"
 
@@ -76,6 +77,10 @@ void LocalBackend::start(const std::shared_ptr<Turn>& turn) {
   if (turn->state) narrow_state(*turn, routed_release(*turn->shard));
   if (!turn->letters.empty() && turn->letters.front()->traits.cancellable)
     as_local(*turn).cancellation() = std::stop_source();
+  if (turn->activates && turn->durable &&
+      has_unfixed_field(turn->shard->kind.info->releases->history(), routed_release(*turn->shard),
+                        turn->durable->before))
+    as_local(*turn).note_unfixed_field();
   if (turn->durable) choose_scrutiny(context_, *turn);
   resume(turn, {});
 }

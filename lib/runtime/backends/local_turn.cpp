@@ -121,8 +121,8 @@ bool LocalTurn::construct() {
   result().error = failure_of([&] {
     std::unique_ptr<Entity> entity = create_entity(type_->definition, *factory_context_);
     constructed_ = true;
-    if (durable && durable->stores_events && !durable->before.state.data &&
-        durable->before.events.empty())
+    if (unfixed_ || (durable && durable->stores_events && !durable->before.state.data &&
+                     durable->before.events.empty()))
       examine_initial_state(entity);
     const detail::StoredScope stored;  // for `unpack` in `load` and in an upgrade
     if (state) entity->load(*state).check();

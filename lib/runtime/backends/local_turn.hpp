@@ -51,6 +51,8 @@ class LocalTurn final : public Turn,
 
   // Within the pass.
   [[nodiscard]] std::stop_source& cancellation() { return environment_.cancellation; }
+  // Before an activation starts; see release::has_unfixed_field.
+  void note_unfixed_field() { unfixed_ = true; }
   void make_ready(std::coroutine_handle<> task);
   void start_blocking(Wait wait);
   // No further blocking work starts. False: some is running.
@@ -97,6 +99,7 @@ class LocalTurn final : public Turn,
   Report report_;
   bool constructed_ = false;
   bool threw_refusal_ = false;
+  bool unfixed_ = false;
   std::optional<Task<>> task_;
   std::coroutine_handle<> ticket_task_;
   std::uint64_t tickets_ = 0;

@@ -2,6 +2,7 @@
 
 #include <forward_list>
 
+#include "core/release/unfixed_fields.hpp"
 #include "runtime/backends/release_needs.hpp"
 #include "wire/calls_codec.hpp"
 
@@ -61,8 +62,11 @@ void TurnProtocol::activate(const Worker& worker, const wire::TurnHead& head, Tu
   if (turn.resumes) order.mode = wire::ActivateMode::resume;
   std::shared_ptr<const std::string> data = turn.resumes ? nullptr : turn.state;
   if (turn.durable) {
+    const TypeInfo& type = *turn.shard->kind.info;
+    const bool unfixed = has_unfixed_field(
+        type.releases->history(), worker.profiles.at(type.index).release, turn.durable->before);
     data = std::make_shared<const std::string>(
-        wire::encode_recovery(std::exchange(turn.durable->before, {})));
+        wire::encode_recovery(std::exchange(turn.durable->before, {}), unfixed));
   }
   const bool small_is_paced = worker.transfer && !turn.durable;
   const bool in_parts =

@@ -106,8 +106,8 @@ template <class Items>
 struct SecondState {
   std::int64_t extra = 0, total = 0;
   Items items;
-  std::string token;
-  MSGPACK_DEFINE_MAP(extra, total, items, token)
+  std::string token, salt;
+  MSGPACK_DEFINE_MAP(extra, total, items, token, salt)
 };
 
 struct Answer {
@@ -155,6 +155,7 @@ class Interpreter {
 
   explicit Interpreter(Spec spec) : spec_(std::move(spec)) {
     if (spec_.random) state.token = "t" + std::to_string(std::random_device()());
+    if constexpr (requires { state.salt; }) state.salt = state.token;
   }
   [[nodiscard]] PlainItems view() const {
     return {{"total", state.total}, {"count", state.items.size()}};

@@ -23,7 +23,8 @@ type modelSpec struct {
 }
 
 type secondState struct {
-	Extra int64 `msgpack:"extra"`
+	Extra int64  `msgpack:"extra"`
+	Salt  string `msgpack:"salt"`
 	modelState
 }
 
@@ -124,6 +125,9 @@ func declareModel[S any](spec modelSpec) *shardbus.Type[S] {
 		commonOf(&fresh).Items = map[string]int64{}
 		if spec.Random {
 			commonOf(&fresh).Token = uuid.NewString()
+		}
+		if second, ok := any(&fresh).(*secondState); ok {
+			second.Salt = second.Token
 		}
 		return fresh
 	}

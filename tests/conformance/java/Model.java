@@ -45,6 +45,7 @@ final class Model {
 
   static final class SecondState extends State {
     long extra;
+    String salt = "";
   }
 
   private static final Executor TASKS = Executors.newCachedThreadPool();
@@ -56,6 +57,9 @@ final class Model {
     this.spec = spec;
     state = spec.get("release").asInt() == 2 ? new SecondState() : new State();
     state.token = spec.get("random").asBoolean() ? UUID.randomUUID().toString() : "";
+    if (state instanceof SecondState second) {
+      second.salt = state.token;
+    }
   }
 
   static EntityType<?>[] types(JsonNode specs) {

@@ -154,7 +154,8 @@ def _hook(steps: Steps) -> Any:
 def model_type(spec: dict[str, Any]) -> type:
     items = shardbus.Map if spec["map"] else dict
     token = (lambda: str(uuid.uuid4())) if spec["random"] else str
-    added = [("extra", int, 0)] if spec["release"] == 2 else []
+    salt = ("salt", str, field(default_factory=token))
+    added = [("extra", int, 0), salt] if spec["release"] == 2 else []
     state = make_dataclass("State", [("total", int, 0), *added,
                                      ("items", items[str, int], field(default_factory=items)),
                                      ("token", str, field(default_factory=token))])

@@ -111,8 +111,9 @@ function eventShapeOf(spec: Spec): unknown {
 export function modelType(spec: Spec): EntityType {
   const hook = (steps: Step[] | null) =>
     steps ? (self: Self) => performAll(spec, self, self.state, steps) : undefined;
-  const added = spec.release === 2 && { extra: 0 };
+  const added = spec.release === 2 && { extra: 0, salt: "" };
   const initial = (): State => ({ ...added, total: 0,
+    ...added && spec.random && { salt: randomUUID() },
     items: spec.map ? new Tracked<string, number>() : new Map<string, number>(),
     token: spec.random ? randomUUID() : "" });
   const items = (spec.map ? shape.trackedMap : shape.map)("", 0);

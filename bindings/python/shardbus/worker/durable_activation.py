@@ -49,7 +49,7 @@ class DurableActivation(Activation):
     async def start(self, turn: Any) -> Failure | None:
         if self._state is None or turn.is_invoke:
             return self._inactive if self.entity is None else None
-        revision, state_revision, version, state, events, *_ = unpack(self._state)
+        revision, state_revision, version, state, events, *more = unpack(self._state)
         self._state, self.context._rolled_back = None, False
         self._empty_at = revision if state is None and not events else None
         welcome = self.context._worker._session.welcome  # a later session would drop the changes
@@ -57,6 +57,10 @@ class DurableActivation(Activation):
                                                   patches=bool(welcome and welcome.patches))
         self.context._baseline = Baseline(self.kind, journal)
         entity = self._construct()
+        unfixed = more and more[0]  # an added field is in no snapshot
+        if unfixed and self.kind.initial_states.may_vary(entity, self.context.id,
+                                                         journal.packed(entity)):
+            journal.initial = b""
         if state is not None:
             await turn.move_to(self.place("load"))
             await turn.result_of(journal.load(entity, version, state))

@@ -139,9 +139,9 @@ class Journal:
         self._stored = None if changed else _IN_PATCHER
         return changed
 
-    def packed(self) -> bytes | None:
+    def packed(self, unloaded: Any = None) -> bytes | None:
         """Returns the state's bytes, unchecked, or None if they are not to be had at once."""
-        access, entity = self._kind.state, self.entity
+        access, entity = self._kind.state, self.entity if unloaded is None else unloaded
         try:
             state = access.save(entity)
             if inspect.iscoroutine(state):

@@ -41,7 +41,8 @@ final class Journal<E> {
     isNew = recovery.at(3).isNil() && recovery.at(4).items().isEmpty();
     if (type.stateType != null) {
       storage.initial.unshare(entity);
-      boolean varies = type.eventType != null && isNew && storage.initial.mayVary(entity);
+      boolean unfixed = isNew || recovery.items().size() > 5 && !recovery.at(5).isNil();
+      boolean varies = type.eventType != null && unfixed && storage.initial.mayVary(entity);
       initial = varies ? trySave(entity) : null;
     }
     if (!recovery.at(3).isNil()) {
