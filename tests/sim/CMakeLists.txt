@@ -133,9 +133,6 @@ shardbus_seeds(basic_worker_reads_late --seed 982905064 --seeds 1)
 # In this one every tenth message of a long backlog fails, and is redelivered.
 shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942467 --seeds 1)
 
-# In this one a release is stored while a node joins, and that node cannot read it for a while.
-shardbus_seeds(release_during_join --releases --seed 946689183907 --seeds 1)
-
 # In this one the receiver of such a backlog has too many operation ids to load.
 shardbus_seeds(backlog_with_lookups --refusals --enqueue --versions --seed 485174598 --seeds 1)
 
@@ -171,6 +168,12 @@ shardbus_seeds(run_beyond_the_limit --versions --overload --seed 846810988267 --
 
 # In this one a shard returns to a worker of protocol 1.0 that has not finished releasing it.
 shardbus_seeds(return_during_release --seed 214140890836 --seeds 1)
+
+# In this one a release is stored while a node joins, and that node cannot read it for a while.
+shardbus_seeds(release_during_join --releases --seed 946689183907 --seeds 1)
+
+# In this one the higher version attaches first, and its only worker is away for a while.
+shardbus_seeds(higher_version_first --overload --versions --seed 513160694343 --seeds 1)
 
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)

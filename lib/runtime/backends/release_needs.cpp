@@ -108,7 +108,10 @@ std::optional<Missing> ReleaseNeeds::missing_for(const Work& work, const Letter&
   }
   const release::Release* const own = releases.history().find(host.release);
   const bool is_kept = letter.traits.outbox && (own == nullptr || own->description->defined);
-  if (releases.runs_one_with(need) || (lack && (lack->later || is_kept))) return missing;
+  // A higher version is the later one, even if the cluster saw it first.
+  const bool later =
+      lack && (lack->later || lack->release.description->version > own->description->version);
+  if (releases.runs_one_with(need) || later || (lack && is_kept)) return missing;
   if (!lacks_method) return std::nullopt;
   const bool is_live = latest_with(releases, message.method) != nullptr;
   if (is_kept && is_live) return missing;
