@@ -70,7 +70,8 @@ def test_a_worker_declares_its_process_and_its_code():
     assert isinstance(said["behaviours"]["probe"].pop("description"), bytes)
     assert said["behaviours"]["probe"] == {
         "persistence": 1, "version": 3, "handlers": ["get", "lost", "make", "pay"],
-        "redelivery": [["", 5, 100, 60_000], ["pay", 9, 1000, 2000]], "on_dead_letter": "lost"}
+        "redelivery": [["", 5, 100, 60_000], ["pay", 9, 1000, 2000]], "on_dead_letter": "lost",
+        "activation_hook": True}
 
 
 def test_handlers_that_cannot_be_listed_are_left_out():

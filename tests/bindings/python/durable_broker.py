@@ -20,7 +20,7 @@ class DurableBroker(TurnBroker):
     def changes(self, turn):
         assert self.outcome(turn) == DONE, self.reports[turn]
         data = self.reports[turn][1]
-        return data and Changes(*msgpack.unpackb(self.excess[turn] + data))
+        return data and Changes(*msgpack.unpackb(self.excess[turn] + data)[:len(Changes._fields)])
 
     def _take(self, peer, envelope, size, empty):
         if envelope[0] in (TELL, ASK, REPLY, ERROR, COMPLETED, EFFECT):

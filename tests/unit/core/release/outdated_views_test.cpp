@@ -7,8 +7,7 @@
 namespace shardbus::release {
 namespace {
 
-class ViewBackfills : public testing::Test {
- protected:
+struct ViewBackfills : testing::Test {
   static DescriptionPtr viewing(const std::string& fields,
                                 const std::string& more = R"("defined": true)") {
     return described(R"({"view": ["record", "V", [)" + fields + "]], " + more + "}");
