@@ -94,6 +94,8 @@ struct Changes {
   std::optional<std::string> view{};  // packed, until the node has turned it into JSON
   // With a new entity's first snapshot: its state before any event, if that may not recur.
   std::shared_ptr<const std::string> initial{};
+  // With a snapshot: the events up to this revision are not needed, whatever `keep_events` says.
+  std::uint64_t trim_to = 0;
 };
 
 // What a backend reports of a turn. A handler that has only suspended has no outcome yet.

@@ -337,9 +337,11 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   std::uint64_t obsolete = record.patches ? record.patches->end() : 0;
   if (changes.erase) {
     obsolete = write.revision;
-  } else if (trims) {
-    const auto kept = static_cast<std::uint64_t>(behaviour.durability.keep_events);
-    const std::uint64_t unwanted = write.revision - std::min(write.revision, kept);
+  } else if (trims || changes.trim_to > 0) {
+    const auto kept =
+        trims ? static_cast<std::uint64_t>(behaviour.durability.keep_events) : write.revision;
+    const std::uint64_t unwanted = std::clamp(
+        changes.trim_to, write.revision - std::min(write.revision, kept), write.revision);
     obsolete = std::max(obsolete, parts_.followers.trim_limit(record, unwanted));
   }
   if (obsolete <= write.remove_events_to) return;
