@@ -16,8 +16,9 @@
 
 #include <utility>
 
-#include "shardbus/definition.hpp"  // IWYU pragma: export
-#include "shardbus/shardbus.hpp"    // IWYU pragma: export
+#include "shardbus/definition.hpp"    // IWYU pragma: export
+#include "shardbus/shardbus.hpp"      // IWYU pragma: export
+#include "shardbus/subscription.hpp"  // IWYU pragma: export
 #include "shardbus/typed/defined_methods.hpp"
 #include "shardbus/typed_ref.hpp"  // IWYU pragma: export
 
@@ -33,7 +34,8 @@ struct Presets {
 SHARDBUS_EXPORT TypeOptions with_presets(TypeOptions options, Presets presets);
 // Marks the type as a defined one, or sets its refusal if its options contradict its definition.
 SHARDBUS_EXPORT EntityType as_defined(EntityType type, Presets presets,
-                                      const DefinedIndexes& indexes);
+                                      const DefinedIndexes& indexes,
+                                      std::vector<DeclaredSubscription> subscriptions);
 
 // The type of what T stores as its state, or void.
 template <class T>
@@ -79,7 +81,7 @@ EntityType make_defined(TypeOptions options, Factory factory, std::index_sequenc
     return as_defined(
         entity_type<T>(std::string(T::kDefinition.name), with_presets(std::move(options), kPresets),
                        std::move(factory), bind_defined<T, Index>()...),
-        kPresets, T::kDefinition.indexes);
+        kPresets, T::kDefinition.indexes, {kMethodAt<T, Index>.subscription...});
   } else {
     return {};
   }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "shardbus/description.hpp"
 #include "shardbus/lifecycle.hpp"
 
 namespace shardbus {
@@ -45,6 +46,7 @@ struct DefinedMethod {
   std::uint32_t batch_limit = 0;
   bool coalesces = false;
   bool cancels = false;
+  detail::DeclaredSubscription subscription{};  // none unless it has a method
 };
 
 // Declares the method `name`, which runs the overload of `handle` that takes an M. That returns an

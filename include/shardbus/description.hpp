@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,15 @@ struct EventOutline {
   OutlineOf event = nullptr;
 };
 
+// Its texts belong to a constant definition.
+struct DeclaredSubscription {
+  std::string_view source{}, method{};
+  std::string_view after = "0";
+  std::optional<std::string_view> to{};
+  std::uint32_t buckets = 0;
+  std::string_view on_notice{};
+};
+
 // What the compiler knows about an entity class.
 struct TypeOutline {
   OutlineOf state = nullptr;
@@ -46,6 +56,7 @@ struct TypeOutline {
   bool state_is_member = false;  // so the entity's constructor gives the fields their defaults
   bool defined = false;
   std::vector<std::vector<std::string>> indexes{};
+  std::vector<DeclaredSubscription> subscriptions{};
 };
 
 // It is stored in EntityType::create, because programs that were linked with an earlier release

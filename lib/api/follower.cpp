@@ -4,11 +4,34 @@
 #include <mutex>
 
 #include "api/values/tree.hpp"
+#include "shardbus/subscription.hpp"
 #include "transport/fork_guard.hpp"
 #include "wire/events_codec.hpp"
 #include "wire/fields.hpp"
 
 namespace shardbus {
+namespace {
+
+void read_event_elements(wire::Cursor& in, RawEvent& one) {
+  one.revision = in.uint();
+  one.cursor = in.text(in.remaining());
+  one.time_ms = static_cast<std::int64_t>(in.uint());
+  one.version = in.narrow<std::uint32_t>();
+  one.event = in.bytes(in.remaining());
+}
+
+}  // namespace
+
+Result<RawEvent> detail::unpack_delivery(std::string_view payload, std::string& source) {
+  RawEvent one;
+  wire::Cursor in(payload);
+  wire::read_array(in, 6, [&] {
+    read_event_elements(in, one);
+    source = in.bytes(in.remaining());
+  });
+  if (in.ok()) return one;
+  return Status(Errc::decode_failed, "this method takes only the events of its subscription");
+}
 
 std::string detail::pack_history_query(const HistoryQuery& query, bool resumes) {
   std::string payload;
@@ -29,13 +52,7 @@ Result<detail::RawEventPage> detail::unpack_event_page(std::string_view value) {
   RawEventPage page;
   wire::Cursor in(value);
   const auto read_one = [&](RawEvent& one) {
-    wire::read_array(in, 5, [&] {
-      one.revision = in.uint();
-      one.cursor = in.text(value.size());
-      one.time_ms = static_cast<std::int64_t>(in.uint());
-      one.version = in.narrow<std::uint32_t>();
-      one.event = in.bytes(value.size());
-    });
+    wire::read_array(in, 5, [&] { read_event_elements(in, one); });
   };
   wire::read_array(in, 2, [&] {
     page.next = in.text(value.size());

@@ -96,6 +96,8 @@ Json run_query(const NodeQueries& node, const std::string& query, const Target& 
   const std::string name = parameter(request, "node").value_or("");
   if (query == "store_status") return node.store_status(name).value();
   if (query == "access") return {{"admin", access == Access::admin}};
+  if (query == "subscriptions")
+    return node.ask(name, access == Access::admin ? "parked_sources" : query, nullptr).value();
   const ApplicationData data(node, name, access);
   if (query == "failures") return data.failures();
   if (query == "entities") return data.entities(request);

@@ -84,12 +84,28 @@ void add_load(MetricsPage& page, const Json& report) {
   add("refusals", "Asks refused because they could not be answered in time.");
 }
 
+void add_subscriptions(MetricsPage& page, const Json& rows) {
+  for (const Json& row : rows) {
+    const MetricsPage::Labels of{{"receiver", label_of(row.at("receiver"))},
+                                 {"source", label_of(row.at("source"))}};
+    page.gauge("subscription_backlog_events", "Events that the receivers have not acknowledged.",
+               row.at("events").get<double>(), of);
+    page.gauge("subscription_lag_seconds", "How long the oldest of them has waited.",
+               row.at("lag_ms").get<double>() / 1e3, of);
+    page.gauge("subscription_parked_sources", "Sources that wait after a failure.",
+               row.at("parked").get<double>(), of);
+    page.gauge("subscription_paused", "1 if an operator has paused it.",
+               row.at("state") == "paused" ? 1 : 0, of);
+  }
+}
+
 }  // namespace
 
 void add_workers(MetricsPage& page, const Json& report, const Json& types) {
   add_attached(page, report.at("workers"));
   add_unserved(page, report, types);
   add_load(page, report);
+  add_subscriptions(page, report.at("subscriptions"));
   SumsByTwoLabels failures;
   for (const Json& row : report.at("failures")) {
     failures[{label_of(row.at("type")), label_of(row.at("method"))}] +=

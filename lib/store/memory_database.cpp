@@ -247,7 +247,30 @@ std::vector<Event> MemoryDatabase::events(const EntityKey& key, std::uint64_t af
   return page;
 }
 
-JournalSlice MemoryDatabase::journal(const JournalRange& range) {
+std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
+  std::vector<BacklogRow> page;
+  for (const std::string& id : type_of(query.type).scheduled) {
+    const MemoryEntity& entity = entity_of(query.type, id);
+    for (const auto& [name, placed] : entity.reminders) {
+      const Reminder& row = placed.row;
+      if (row.due_ms <= query.to_due &&
+          std::tie(row.due_ms, id) >= std::tie(query.from_due, query.from_id))
+        page.push_back({row.due_ms, id, row.payload, entity.revision});
+    }
+  }
+  std::ranges::sort(page);
+  page.resize(std::min<std::size_t>(page.size(), query.limit));
+  return page;
+}
+
+std::vector<JournalSlice> MemoryDatabase::journals(const std::vector<JournalRange>& ranges) {
+  std::vector<JournalSlice> slices;
+  slices.reserve(ranges.size());
+  for (const JournalRange& range : ranges) slices.push_back(journal(range));
+  return slices;
+}
+
+JournalSlice MemoryDatabase::journal(const JournalRange& range) const {
   const MemoryEntity& entity = entity_of(range.entity.type, range.entity.id);
   JournalSlice slice{entity.revision, entity.state.data != nullptr};
   if (range.lowest > range.highest) return slice;
@@ -306,7 +329,8 @@ std::vector<TypeSummary> MemoryDatabase::summarize() {
       summary.events += entity.events.size();
       summary.operations += entity.operations.size();
       summary.outbox += entity.outbox.size();
-      summary.reminders += entity.reminders.size();
+      for (const auto& one : entity.reminders)
+        summary.reminders += is_position_row(one.second.row) ? 0U : 1U;
     }
     for (const DeadLetter& letter : dead_letters_) {
       if (letter.sender_type == name) ++summary.dead_letters;
@@ -325,8 +349,9 @@ ScanPage MemoryDatabase::scan(const Scan& range) {
   ScanCollector page(range);
   for (auto at = entities.lower_bound(range.from); at != entities.end(); ++at) {
     const auto& [id, entity] = *at;
+    const bool has_events = entity.events.upper_bound(entity.state.revision) != entity.events.end();
     const bool room = range.views ? page.add(id, entity.view, !entity.view.empty())
-                                  : page.add(id, {}, entity.state.data || !entity.events.empty());
+                                  : page.add(id, {}, entity.state.data || has_events);
     if (!room) break;
   }
   return page.take();

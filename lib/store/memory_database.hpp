@@ -82,7 +82,8 @@ class MemoryDatabase : public Session {
                             std::uint32_t limit) override;
   std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override;
   std::uint64_t remove_dead_letters(std::uint64_t to_number) override;
-  JournalSlice journal(const JournalRange& range) override;
+  std::vector<JournalSlice> journals(const std::vector<JournalRange>& ranges) override;
+  std::vector<BacklogRow> backlog(const BacklogQuery& query) override;
   Scrubbed scrub(const Scrub& what) override;
   std::uint64_t remove_listed_dead_letters(const std::vector<std::uint64_t>& numbers) override;
   std::vector<TypeSummary> summarize() override;
@@ -103,6 +104,7 @@ class MemoryDatabase : public Session {
     std::vector<Outcome> outcomes;
   };
 
+  [[nodiscard]] JournalSlice journal(const JournalRange& range) const;
   Outcome commit_shard(const ShardCommit& shard);
   // Empty ones for what does not exist.
   [[nodiscard]] const MemoryType& type_of(const std::string& name) const;

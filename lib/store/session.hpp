@@ -10,6 +10,7 @@
 #include "base/hash.hpp"
 #include "base/model/journal.hpp"
 #include "base/model/purge.hpp"
+#include "base/model/subscription.hpp"
 #include "shardbus/store.hpp"
 #include "store/index_tables.hpp"
 
@@ -44,7 +45,8 @@ class Session {
 
   virtual std::vector<Event> events(const EntityKey& key, std::uint64_t after_revision,
                                     std::uint32_t limit) = 0;
-  virtual JournalSlice journal(const JournalRange& range) = 0;
+  virtual std::vector<JournalSlice> journals(const std::vector<JournalRange>& ranges) = 0;
+  virtual std::vector<BacklogRow> backlog(const BacklogQuery& query) = 0;
   virtual std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) = 0;
   virtual std::uint64_t remove_dead_letters(std::uint64_t to_number) = 0;
   virtual std::uint64_t remove_listed_dead_letters(const std::vector<std::uint64_t>& numbers) = 0;

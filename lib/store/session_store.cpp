@@ -204,14 +204,14 @@ void SessionStore::events(EntityKey key, std::uint64_t after_revision, std::uint
 void SessionStore::read_journals(std::vector<JournalRange> ranges,
                                  Done<std::vector<JournalSlice>> done) {
   const std::size_t bytes = ranges.size() * kRequestRowBytes;
-  submit(make_call(CallKind::load, bytes, std::move(done),
-                   [kept = std::move(ranges)](Session& session) {
-                     std::vector<JournalSlice> slices;
-                     slices.reserve(kept.size());
-                     for (const JournalRange& range : kept)
-                       slices.push_back(session.journal(range));
-                     return slices;
-                   }));
+  submit(
+      make_call(CallKind::load, bytes, std::move(done),
+                [kept = std::move(ranges)](Session& session) { return session.journals(kept); }));
+}
+
+void SessionStore::read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) {
+  submit(make_call(CallKind::find_due, 0, std::move(done),
+                   [kept = std::move(query)](Session& session) { return session.backlog(kept); }));
 }
 
 void SessionStore::dead_letters(std::uint64_t after_number, std::uint32_t limit,

@@ -54,7 +54,8 @@ class SessionStore : public Store,
                      public DeadLetterRemover,
                      public EntityScrubber,
                      public IndexStore,
-                     public JournalReader {
+                     public JournalReader,
+                     public BacklogReader {
  public:
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;
@@ -68,6 +69,7 @@ class SessionStore : public Store,
               Done<std::vector<Event>> done) override;
   void read_journals(std::vector<JournalRange> ranges,
                      Done<std::vector<JournalSlice>> done) override;
+  void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override;
   void dead_letters(std::uint64_t after_number, std::uint32_t limit,
                     Done<std::vector<DeadLetter>> done) override;
   void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override;

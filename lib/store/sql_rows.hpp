@@ -102,6 +102,13 @@ ScanPage read_scan(const Scan& range, Rows rows) {
   while (rows.next() && page.add(rows.view(0), rows.view(1), rows.i64(2) != 0)) continue;
   return page.take();
 }
+// The columns are the members of BacklogRow.
+template <class Rows>
+std::vector<BacklogRow> read_backlog_rows(Rows rows) {
+  std::vector<BacklogRow> page;
+  while (rows.next()) page.push_back({rows.i64(0), rows.bytes(1), rows.bytes(2), rows.u64(3)});
+  return page;
+}
 
 // Throws ResultError unless this release knows `version`, the oldest that the database allows.
 void check_schema_version(const std::string& location, std::int64_t version,

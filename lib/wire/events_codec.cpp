@@ -98,6 +98,14 @@ std::string packed(std::string_view type, const EventsRequest& request) {
                              request.waits ? std::string_view(from) : ""});
 }
 
+void write_event_elements(Writer& to, const store::Event& event) {
+  to.uint(event.revision);
+  to.str(EventPosition::of(event).text());
+  to.uint(static_cast<std::uint64_t>(std::max<std::int64_t>(event.time_ms, 0)));
+  to.uint(event.version);
+  to.bin(event.data);
+}
+
 std::string packed(const EventsPage& page) {
   const std::string next = page.next.text();
   std::string value;
@@ -107,11 +115,7 @@ std::string packed(const EventsPage& page) {
   to.array(page.events.size());
   for (const store::Event& event : page.events) {
     to.array(5);
-    to.uint(event.revision);
-    to.str(EventPosition::of(event).text());
-    to.uint(static_cast<std::uint64_t>(std::max<std::int64_t>(event.time_ms, 0)));
-    to.uint(event.version);
-    to.bin(event.data);
+    write_event_elements(to, event);
   }
   return packed(WatchAnswer{next, value});
 }

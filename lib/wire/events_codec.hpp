@@ -3,6 +3,7 @@
 
 #include "base/model/journal.hpp"
 #include "wire/watch_codec.hpp"
+#include "wire/writer.hpp"
 
 namespace shardbus::wire {
 
@@ -50,6 +51,8 @@ struct EventsPage {
 Result<EventsRequest> parse_events_request(const WatchRequest& watch);
 // As a WatchRequest. Equal requests give equal bytes.
 std::string packed(std::string_view type, const EventsRequest& request);
+// The five elements of an event, without the head of their array.
+void write_event_elements(Writer& to, const store::Event& event);
 // As a WatchAnswer.
 std::string packed(const EventsPage& page);
 // The WatchAnswer that has its sender ask again.

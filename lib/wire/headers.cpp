@@ -61,6 +61,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.read = true;
     } else if (key == "$outbox") {
       out.outbox = true;
+    } else if (key == "$event") {
+      out.event = value.bytes(kHeadersBytesMax);
     } else if (key == "$after") {
       out.after = value.bytes(kOperationBytesMax);
     } else if (key == "$reminder") {

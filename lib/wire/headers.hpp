@@ -45,6 +45,7 @@ struct Headers {
   std::string_view unset;        // raw map; this and the next: RELEASES.md
   bool json = false;
   bool wide_integer = false;  // the JSON had one beyond 64 bits, which is now a float
+  std::string_view event;     // SUBSCRIPTIONS.md
 };
 
 // A handler that waits for the message, directly or through the later links.

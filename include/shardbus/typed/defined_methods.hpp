@@ -5,6 +5,7 @@
 #include <array>
 
 #include "shardbus/definition.hpp"
+#include "shardbus/subscription.hpp"
 #include "shardbus/typed/type_outline.hpp"
 #include "shardbus/values/macro_check.hpp"
 
@@ -38,6 +39,16 @@ struct BindingWithReply : Binding<M, Batch, true> {
     }
     if (!decoded) return decoded;
     return message;
+  }
+};
+
+template <class E>
+struct BindingWithReply<SourceEvent<E>, void, false> : Binding<SourceEvent<E>, false, true> {
+  using Reply = void;
+
+  static Result<SourceEvent<E>> decode(std::optional<msgpack::zone>& /*zone*/,
+                                       std::string_view payload) {
+    return decode_delivery<E>(payload);
   }
 };
 

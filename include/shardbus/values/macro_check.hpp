@@ -19,6 +19,8 @@ constexpr bool lacks_macro() {
   } else if constexpr (!std::is_same_v<decltype(parts_of<T>()), Parts<>>) {
     return
         []<class... Part>(Parts<Part...>) { return (lacks_macro<Part>() || ...); }(parts_of<T>());
+  } else if constexpr (requires { typename T::SubscribedEvent; }) {
+    return lacks_macro<typename T::SubscribedEvent>();
   } else {
     return std::is_class_v<T> && !std::is_same_v<T, std::timespec> &&
            !cpp_name<T>().starts_with("std::") && !cpp_name<T>().starts_with("msgpack::");

@@ -231,6 +231,8 @@ template <class T>
 constexpr OutlineOf outline_of_whole() {
   if constexpr (std::is_void_v<T>) {
     return &outline_of_nil;
+  } else if constexpr (requires { typename T::SubscribedEvent; }) {
+    return nullptr;  // its payload is the node's
   } else if constexpr (!FieldlessMessage<T>) {
     return &outline_of<std::remove_cv_t<T>>;
   } else if constexpr (outline_kind<std::remove_cv_t<T>>() == Outline::Kind::record) {

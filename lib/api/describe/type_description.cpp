@@ -32,6 +32,22 @@ void write_flags(wire::Writer& out, const EntityType& type, std::string_view nam
   for (const std::string_view flag : flags) out.str(flag);
 }
 
+void write_declared(wire::Writer& out, const std::vector<DeclaredSubscription>& subscriptions) {
+  const auto entry = [&out](std::string_view key) -> wire::Writer& {
+    out.str(key);
+    return out;
+  };
+  entry("subscriptions").map(subscriptions.size());
+  for (const DeclaredSubscription& one : subscriptions) {
+    entry(one.source).map(one.to ? 5 : 4);
+    entry("method").str(one.method);
+    entry("after").str(one.after);
+    if (one.to) entry("to").str(*one.to);
+    entry("buckets").uint(one.buckets);
+    entry("on_notice").str(one.on_notice);
+  }
+}
+
 std::string_view persistence_text(Persistence persistence) {
   if (persistence == Persistence::none) return "none";
   return persistence == Persistence::state ? "state" : "events";
@@ -49,7 +65,9 @@ std::string packed_description(const EntityType& type) {
   wire::Writer out(packed);
   ShapeWriter shapes(packed);
   const bool lacks_upgrade = outline.defined && options.durability.version > 1 && !options.upgrade;
-  out.map((lacks_upgrade ? 9U : 8U) + (outline.indexes.empty() ? 0U : 1U));
+  out.map((lacks_upgrade ? 9U : 8U) + (outline.indexes.empty() ? 0U : 1U) +
+          (outline.subscriptions.empty() ? 0U : 1U));
+  if (!outline.subscriptions.empty()) write_declared(out, outline.subscriptions);
   if (!outline.indexes.empty()) {
     out.str("indexes");
     out.raw(pack(outline.indexes));

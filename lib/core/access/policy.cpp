@@ -17,11 +17,11 @@ constexpr std::array kMonitoring{"status",   "members",  "shards",        "owner
                                  "load",     "plan",     "moves",         "history",
                                  "stats",    "metrics",  "store_status",  "store_types",
                                  "workers",  "latency",  "database_plan", "flush_remembered",
-                                 "releases", "describe", "check_release"};
+                                 "releases", "describe", "check_release", "subscriptions"};
 constexpr std::array kAudited{
-    "down",        "order",         "repartition",        "give_up_queued",
-    "store_state", "store_events",  "store_dead_letters", "store_remove_dead_letters",
-    "purge",       "retire_release"};
+    "down",        "order",          "repartition",        "give_up_queued",
+    "store_state", "store_events",   "store_dead_letters", "store_remove_dead_letters",
+    "purge",       "retire_release", "change_subscription"};
 
 template <class List>
 bool is_in(const List& list, std::string_view method) {

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/hash.hpp"
+#include "core/release/subscriptions.hpp"
 #include "core/release/view_fields.hpp"
 #include "wire/fields.hpp"
 
@@ -48,6 +49,8 @@ bool read_key(wire::Cursor& in, std::string_view key, Description& out) {
       wire::read_list(in, 64, fields, [&](std::string& name) { name = in.text(1024); });
       out.indexes.insert(std::move(fields));
     }
+  } else if (key == "subscriptions") {
+    read_subscriptions(in, out);
   } else if (key == "methods") {
     for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
       const std::string name(in.text(wire::kMethodBytesMax));
@@ -79,7 +82,9 @@ std::string packed_form(const Description& description, bool named) {
     out.str(key);
     return out;
   };
-  out.map((description.upgrades ? 8U : 9U) + (description.indexes.empty() ? 0U : 1U));
+  out.map((description.upgrades ? 8U : 9U) + (description.indexes.empty() ? 0U : 1U) +
+          (description.subscriptions.empty() ? 0U : 1U));
+  if (!description.subscriptions.empty()) write_subscriptions(entry("subscriptions"), description);
   if (!description.indexes.empty()) entry("indexes").array(description.indexes.size());
   for (const IndexFields& fields : description.indexes) {
     out.array(fields.size());
@@ -111,6 +116,7 @@ Result<DescriptionPtr> sealed(std::shared_ptr<Description> description) {
   if (!linked)
     return Status(Errc::invalid_argument, "a `ref` in the description names no enclosing record");
   if (Status valid = check_indexes(*description); !valid) return valid;
+  if (Status valid = check_subscriptions(*description); !valid) return valid;
   description->packed = packed_form(*description, true);
   if (description->packed.size() > Description::kBytesMax) {
     return Status(Errc::invalid_argument,
@@ -148,6 +154,17 @@ Result<DescriptionPtr> completed(const Behaviour& behaviour, std::string_view de
   return sealed(std::move(description));
 }
 
+// Even if another part of it is malformed.
+bool names_subscriptions(std::string_view declared) {
+  wire::Cursor in(declared);
+  bool found = false;
+  wire::read_map(in, [&found](std::string_view key) {
+    found = found || key == "subscriptions";
+    return false;
+  });
+  return found;
+}
+
 }  // namespace
 
 Result<DescriptionPtr> read_description(std::string_view packed) {
@@ -162,7 +179,9 @@ Result<DescriptionPtr> description_of(const Behaviour& behaviour) {
   Result<DescriptionPtr> full = completed(behaviour, behaviour.description);
   Description partial;
   if (!full) (void)read_into(behaviour.description, partial);
-  if (full || partial.defined || !partial.indexes.empty()) return full;
+  if (full || partial.defined || !partial.indexes.empty() ||
+      names_subscriptions(behaviour.description))
+    return full;
   const Result<DescriptionPtr> plain = completed(behaviour, {});
   return plain ? *plain : DescriptionPtr();
 }

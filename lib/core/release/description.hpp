@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/model/behaviour.hpp"
+#include "base/model/subscription.hpp"
 #include "core/release/shape.hpp"
 
 namespace shardbus::release {
@@ -34,8 +35,9 @@ struct Description {
   Shape state, events, view;
   std::set<IndexFields> indexes;  // of the view
   std::map<std::string, MethodDescription, std::less<>> methods;
-  std::string packed;        // in the canonical form
-  std::uint64_t digest = 0;  // 48 bits, and never 0
+  std::map<std::string, SubscriptionSpec> subscriptions;  // by source
+  std::string packed;                                     // in the canonical form
+  std::uint64_t digest = 0;                               // 48 bits, and never 0
 };
 using DescriptionPtr = std::shared_ptr<const Description>;
 

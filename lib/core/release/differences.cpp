@@ -218,6 +218,24 @@ std::string flags_text(const std::vector<std::string>& flags) {
   return text.empty() ? "none" : text;
 }
 
+void compare_subscriptions(const Description& earlier, const Description& later,
+                           std::vector<Difference>& found) {
+  const auto note = [&found](const char* verb, const std::string& source) {
+    found.push_back({.part = Part::method, .text = verb + (" the subscription to " + source)});
+  };
+  for (const auto& [source, spec] : earlier.subscriptions) {
+    if (!later.subscriptions.contains(source)) note("removes", source);
+  }
+  for (const auto& [source, spec] : later.subscriptions) {
+    const auto before = earlier.subscriptions.find(source);
+    if (before == earlier.subscriptions.end()) {
+      note("adds", source);
+    } else if (before->second != spec) {
+      note("changes", source);
+    }
+  }
+}
+
 void compare_methods(const Description& earlier, const Description& later,
                      std::vector<Difference>& found) {
   for (const auto& [name, before] : earlier.methods) {
@@ -295,6 +313,7 @@ std::vector<Difference> differences(const Description& earlier, const Descriptio
     if (!earlier.indexes.contains(fields))
       found.push_back({.part = Part::view, .text = "adds the index " + index_text(fields)});
   }
+  compare_subscriptions(earlier, later, found);
   compare_methods(earlier, later, found);
   return found;
 }

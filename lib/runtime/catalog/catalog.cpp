@@ -254,7 +254,29 @@ Status Catalog::check_release(const std::string& type, const Behaviour& behaviou
   const Result<release::DescriptionPtr> description = release::description_of(behaviour);
   if (!description)
     return {Errc::invalid_argument, "type " + type + ": " + description.error().text()};
-  return *description == nullptr ? Status() : check_release(type, **description);
+  if (*description == nullptr) return {};
+  if (Status sources = check_sources(type, **description); !sources) return sources;
+  return check_release(type, **description);
+}
+
+Status Catalog::check_sources(const std::string& type,
+                              const release::Description& description) const {
+  for (const auto& [source, spec] : description.subscriptions) {
+    std::string why = "type " + type;
+    why += ": it cannot subscribe to `" + source + "`: ";
+    if (source == type)
+      return {Errc::invalid_argument, why + "that is its own name; use another type"};
+    if (dynamic_cast<BacklogReader*>(context_.config.store.custom.get()) == nullptr &&
+        !context_.config.proxy)
+      return {Errc::config_mismatch, why + "a custom store cannot do that; use a built-in one"};
+    const TypeInfo* const own = find(source);
+    const HostedType* const other = known(source);
+    if (own != nullptr && own->hosted()
+            ? own->placement.persistence != Persistence::events
+            : other != nullptr && other->placement.persistence != Persistence::events)
+      return {Errc::config_mismatch, why + "that type stores no events; give it `apply`"};
+  }
+  return {};
 }
 
 Status Catalog::check_release(const std::string& type,

@@ -127,7 +127,12 @@ class Catalog {
     if (releases_[type].end_read(succeeded)) release_news_.insert(type);
   }
   [[nodiscard]] bool has_release_news() const { return !release_news_.empty(); }
-  std::set<std::string> take_release_news() { return std::exchange(release_news_, {}); }
+  std::set<std::string> take_release_news() {
+    ++release_changes_;
+    return std::exchange(release_news_, {});
+  }
+  // Counts the calls of that.
+  [[nodiscard]] std::uint64_t release_changes() const { return release_changes_; }
   // After the hosts of this node have changed, and with them TypeInfo::workers.
   void note_hosts(TypeInfo& type, std::vector<release::DescriptionPtr> descriptions);
   // Errors: config_mismatch (it would lose stored data), invalid_argument (its description).
@@ -158,6 +163,8 @@ class Catalog {
   [[nodiscard]] bool has_room(std::uint32_t shard_count) const {
     return types_.size() < wire::kTypesMax && shard_count <= wire::kShardsMax - shards_;
   }
+  [[nodiscard]] Status check_sources(const std::string& type,
+                                     const release::Description& description) const;
   void note_others(TypeInfo& type);
   void set_placement(TypeInfo& type, const PlacementSettings& settings);
   [[nodiscard]] bool may_run(const PlacementSettings& settings) const {
@@ -167,7 +174,7 @@ class Catalog {
   DataContext& context_;
   std::deque<TypeInfo> types_;
   std::uint32_t shards_ = 0;
-  std::uint64_t news_ = 0;
+  std::uint64_t news_ = 0, release_changes_ = 0;
   std::map<std::string, TypeReleases, std::less<>> releases_;
   std::set<std::string> release_news_;
   std::vector<HostedType> known_types_;

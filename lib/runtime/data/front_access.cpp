@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/release/description.hpp"
 #include "runtime/routing/audit_trail.hpp"
 #include "wire/cursor.hpp"
 #include "wire/enqueue_codec.hpp"
@@ -119,6 +120,8 @@ wire::Reject FrontAccess::objection(std::uint32_t connection, const wire::Hello&
       if (!rights->may_host(type.name))
         return rejection(Errc::not_authorised, refuse_host(*rights, type.name));
     }
+    if (std::string why = refuse_subscriptions(*rights, hello.behaviours); !why.empty())
+      return rejection(Errc::not_authorised, std::move(why));
     if (!rights->host.empty()) return {};
     return rejection(Errc::not_authorised, refuse_host(*rights, "any type"));
   }
@@ -136,6 +139,21 @@ wire::Reject FrontAccess::objection(std::uint32_t connection, const wire::Hello&
 std::string FrontAccess::objection(const FrontSession& session, const std::string& type) {
   if (session.rights == nullptr || session.rights->may_host(type)) return {};
   return refuse_host(*session.rights, type);
+}
+
+std::string FrontAccess::refuse_subscriptions(const access::Rights& rights,
+                                              const std::map<std::string, Behaviour>& behaviours) {
+  for (const auto& [type, behaviour] : behaviours) {
+    const Result<release::DescriptionPtr> description = release::description_of(behaviour);
+    if (!description || *description == nullptr) continue;
+    for (const auto& [source, spec] : (*description)->subscriptions) {
+      if (rights.may_follow(source)) continue;
+      const std::string why = access::why_denied(source, kEventsMethod);
+      note_denial(rights, why);
+      return "client " + rights.name + " " + why;
+    }
+  }
+  return {};
 }
 
 std::string FrontAccess::refuse_host(const access::Rights& rights, const std::string& type) {

@@ -32,6 +32,9 @@ class FrontAccess {
   bool permits(FrontSession& session, const wire::Message& message) {
     return (!session.restricted && !context_.memory_full) || check(session, message);
   }
+  // Why a worker may not get the events that its types subscribe to; empty if it may.
+  std::string refuse_subscriptions(const access::Rights& rights,
+                                   const std::map<std::string, Behaviour>& behaviours);
 
  private:
   [[nodiscard]] std::shared_ptr<const access::Rights> rights_of(std::uint32_t connection) const;

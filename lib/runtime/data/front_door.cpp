@@ -586,6 +586,7 @@ void FrontDoor::set_policy(std::shared_ptr<const access::Policy> policy) {
       why = "authentication failed: the key " + session->key + " has been revoked";
     } else if (const Worker* const worker = remote_.workers().find(number)) {
       if (session->rights->host.empty()) why = access_.objection(*session, "any type");
+      if (why.empty()) why = access_.refuse_subscriptions(*session->rights, worker->behaviours);
       for (const std::uint32_t type : worker->types) {
         if (why.empty()) why = access_.objection(*session, catalog_.at(type).name);
       }

@@ -4,6 +4,7 @@
 #include "runtime/data/gauges.hpp"
 #include "runtime/durable/durable_runtime.hpp"
 #include "runtime/remember/remember_runtime.hpp"
+#include "runtime/subscriptions/subscriptions.hpp"
 
 namespace shardbus::runtime {
 
@@ -15,8 +16,11 @@ Storage::Storage(DataPlane& plane) : entities_(plane.parts().entities) {
     if (Asks::Ask* const open = plane.parts().asks.slots().find(slot))
       open->origin.background = true;
   };
-  if (plane.config().store.custom != nullptr)
+  if (plane.config().store.custom != nullptr) {
     durable_ = std::make_unique<DurableRuntime>(entities_, parts.catalog, parts.links, ask);
+    subscriptions_ = Subscriptions::create(*durable_, parts.catalog, parts.links, ask);
+    running_ = subscriptions_.get();
+  }
   if (plane.config().remember.custom != nullptr)
     remember_ = std::make_unique<RememberRuntime>(entities_, parts.node, tell);
   entities_.table.set_storage(durable_.get(), remember_.get());
@@ -30,13 +34,15 @@ void Storage::receive() {
 }
 
 void Storage::send() {
+  if (running_ != nullptr) running_->step();
   if (durable_) durable_->send();
   if (remember_) remember_->send();
 }
 
 Time Storage::next_deadline() const {
-  return std::min(durable_ ? durable_->next_deadline() : kNever,
-                  remember_ ? remember_->next_deadline() : kNever);
+  return std::min({running_ != nullptr ? running_->next_deadline() : kNever,
+                   durable_ ? durable_->next_deadline() : kNever,
+                   remember_ ? remember_->next_deadline() : kNever});
 }
 
 void Storage::keep_leases(Time now) {
@@ -48,11 +54,13 @@ void Storage::flush(UniqueFunction<void(Status)> done) {
 }
 
 void Storage::close() {
+  if (running_ != nullptr) running_->stop_sending();
   if (durable_) durable_->close();
   if (remember_) remember_->close();
 }
 
 bool Storage::settle_outbox() {
+  if (running_ != nullptr) running_->stop_sending();
   return !durable_ || durable_->settle_outbox();
 }
 
@@ -65,6 +73,7 @@ bool Storage::is_restarting() const {
 }
 
 void Storage::abandon(std::string_view why) {
+  running_ = nullptr;
   if (durable_) durable_->abandon(why);
   if (remember_) remember_->abandon();
 }
@@ -105,6 +114,20 @@ Time Storage::last_dead_letter() const {
 
 std::optional<milliseconds> Storage::oldest_outbox_message() const {
   return durable_ ? durable_->outbox().oldest() : std::nullopt;
+}
+
+bool answer_subscription_method(DataPlane& plane, std::string_view method, std::string_view payload,
+                                const ReplyAddress& to) {
+  if (method != "subscriptions" && method != "parked_sources" && method != "change_subscription" &&
+      method != "sync_subscriptions")
+    return false;
+  const std::unique_ptr<Storage>& storage = plane.parts().storage;
+  if (storage != nullptr && storage->subscriptions() != nullptr) {
+    storage->subscriptions()->on_call(method, payload, to);
+  } else {
+    plane.answer(to, {Errc::config_mismatch, "this node has no store; ask one that has", {}});
+  }
+  return true;
 }
 
 }  // namespace shardbus::runtime

@@ -13,6 +13,7 @@ namespace shardbus::runtime {
 class DataPlane;
 class DurableRuntime;
 class RememberRuntime;
+class Subscriptions;
 
 class Storage {
  public:
@@ -42,14 +43,22 @@ class Storage {
   [[nodiscard]] bool is_restarting() const;
   // Only on a node with a store for durable entities.
   [[nodiscard]] DurableRuntime& durable() { return *durable_; }
+  // Null on any other node.
+  [[nodiscard]] Subscriptions* subscriptions() const { return subscriptions_.get(); }
   [[nodiscard]] std::optional<milliseconds> oldest_outbox_message() const;
   [[nodiscard]] Time last_dead_letter() const;  // kNever: none was made
   void add_counters(std::map<std::string, std::uint64_t>& counters) const;
 
  private:
   EntityRuntime& entities_;
-  std::unique_ptr<DurableRuntime> durable_;  // either may be null
+  std::unique_ptr<DurableRuntime> durable_;  // each may be null
   std::unique_ptr<RememberRuntime> remember_;
+  std::unique_ptr<Subscriptions> subscriptions_;
+  Subscriptions* running_ = nullptr;  // until the node stops at once
 };
+
+// Answers the call if it is one of the methods of `$node` in SUBSCRIPTIONS.md.
+bool answer_subscription_method(DataPlane& plane, std::string_view method, std::string_view payload,
+                                const ReplyAddress& to);
 
 }  // namespace shardbus::runtime

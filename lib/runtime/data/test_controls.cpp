@@ -2,7 +2,7 @@
 
 #include "base/raised.hpp"
 #include "runtime/data/unfinished_work.hpp"
-#include "runtime/durable/durable_runtime.hpp"
+#include "runtime/subscriptions/subscriptions.hpp"
 #include "wire/cursor.hpp"
 #include "wire/workforce_codec.hpp"
 #include "wire/writer.hpp"
@@ -161,7 +161,8 @@ bool TestControls::proceed(Advance& advance) {
   if (advance.left.count() == 0) return finish({});
   if (real >= advance.answer_by) return wait(advance);
   const Time next = std::min({mode_.now() + advance.left, activations.timers().next_deadline(),
-                              activations.next_idle(), parts_.storage->durable().next_due()});
+                              activations.next_idle(), parts_.storage->durable().next_due(),
+                              parts_.storage->subscriptions()->next_due()});
   const auto stride = std::chrono::ceil<milliseconds>(next - mode_.now());
   mode_.unix_ms += stride.count();
   advance.left -= stride;

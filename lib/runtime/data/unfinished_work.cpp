@@ -1,6 +1,6 @@
 #include "runtime/data/unfinished_work.hpp"
 
-#include "runtime/durable/durable_runtime.hpp"
+#include "runtime/subscriptions/subscriptions.hpp"
 
 namespace shardbus::runtime {
 
@@ -26,9 +26,10 @@ bool has_unfinished_work(DataParts& parts) {
   for (const auto& [number, session] : parts.sessions.all()) {
     if (!session->deferred.empty()) return true;
   }
-  return parts.storage->durable().is_busy() || parts.storage->is_restarting() ||
-         parts.asks.has_deferred() || parts.entities.moves.any_draining() ||
-         parts.watched.has_work() || parts.watchers.has_work() ||
+  return parts.storage->durable().is_busy() || parts.storage->subscriptions()->is_busy() ||
+         parts.storage->is_restarting() || parts.asks.has_deferred() ||
+         parts.entities.moves.any_draining() || parts.watched.has_work() ||
+         parts.watchers.has_work() ||
          parts.entities.activations.timers().next_deadline() <= parts.context.app_now();
 }
 

@@ -214,6 +214,7 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
     --record.uncommitted;
     record.committed_revision = committed.writes[i].revision;
     parts_.followers.on_committed(record);
+    if (record.positions) parts_.table.subscriptions().on_committed(record);
     parts_.outbox.on_committed(record, committed.writes[i].outbox);
     const Cell* const cell = batch.shard.entities.cells.find(record.id);
     if (cell == nullptr) {

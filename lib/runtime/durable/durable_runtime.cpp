@@ -199,13 +199,14 @@ void DurableRuntime::release_sends(EntityShard& shard, std::string_view id, bool
 [[gnu::cold, gnu::noinline]] bool DurableRuntime::check_releases(DurableShard& shard) {
   const TypeReleases& releases = *shard.entities.kind.info->releases;
   // A first host with a description has the history read before it serves.
-  shard.knows_releases = shard.epoch == 1 || !releases.is_current();
-  if (shard.knows_releases) return true;
-  if (shard.awaited_read == 0)
-    shard.awaited_read = catalog_.change_releases(shard.type()).demand_read();
-  shard.knows_releases = releases.has_read(shard.awaited_read) ||
-                         (shard.database != 0 && releases.may_do_without(shard.awaited_read));
-  return shard.knows_releases;
+  bool knows = shard.epoch == 1 || !releases.is_current();
+  if (!knows) {
+    if (shard.awaited_read == 0)
+      shard.awaited_read = catalog_.change_releases(shard.type()).demand_read();
+    knows = releases.has_read(shard.awaited_read) ||
+            (shard.database != 0 && releases.may_do_without(shard.awaited_read));
+  }
+  return shard.knows_releases = table_.subscriptions().may_serve(shard) && knows;
 }
 
 Pause DurableRuntime::check(EntityShard& shard) {
@@ -266,6 +267,8 @@ void DurableRuntime::open(Turn& turn) {
   } else if (record.reindexing) {
     record.reindexing = turn.method() == kViewMethod;
   }
+  if (turn.kind == Turn::Kind::invoke && turn.letters.front()->traits.event)
+    table_.subscriptions().on_started(record, turn);
   turn.state.reset();
   durable.activation = record.activation;
   durable.is_draft = record.draft != nullptr;

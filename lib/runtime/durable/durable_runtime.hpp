@@ -37,6 +37,10 @@ class DurableRuntime final : public DurablePort {
   [[nodiscard]] const Outbox& outbox() const { return outbox_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] const DurableTable& table() const { return table_; }
+  [[nodiscard]] Loader& loader() { return loader_; }
+  [[nodiscard]] Loader::Parts read_parts() {
+    return {entities_, link_, table_, leases_, outbox_, reminders_};
+  }
 
   // The node has left. It finishes the queued messages, and then releases its leases.
   void close() { closing_ = true; }
@@ -75,15 +79,18 @@ class DurableRuntime final : public DurablePort {
     (void)check(shard);  // asks for the lease
     return followers_.on_ask(table_.shard(shard), ask);
   }
+  bool continues_run(const Work& work, const Letter& letter) override {
+    return table_.subscriptions().continues_run(record_of(work), work, letter);
+  }
+  bool settles(const Work& work, const Letter& letter) override {
+    return table_.subscriptions().settles(record_of(work), letter);
+  }
   void store_dead_letter(Work& work, store::OutboxMessage notice) override;
   void on_removed(EntityShard& shard, std::string_view id) override;
 
  private:
   Record& record_of(const Work& work) {
     return DurableTable::record(table_.shard(*work.shard), work.cell->id());
-  }
-  [[nodiscard]] Loader::Parts read_parts() {
-    return {entities_, link_, table_, leases_, outbox_, reminders_};
   }
   bool check_releases(DurableShard& shard);
   void release_sends(EntityShard& shard, std::string_view id, bool saved);

@@ -52,6 +52,7 @@ void DurableTable::evict() {
     const Mail* const mail = record->mail.get();
     Recovery& stored = record->stored;
     if (record->uncommitted == 0 && !record->retained &&
+        (!record->positions || !record->positions->is_sending()) &&
         (mail == nullptr || (mail->lanes.empty() && mail->due_ms == Mail::kNotDue))) {
       record->shard.last_found = nullptr;
       record->shard.records.erase(record->id);

@@ -17,6 +17,7 @@
 #include "runtime/durable/narrowed_entity.hpp"
 #include "runtime/durable/patch_log.hpp"
 #include "runtime/durable/stored_history.hpp"
+#include "runtime/durable/subscription_port.hpp"
 #include "runtime/entity/entity_table.hpp"
 #include "runtime/entity/tracer.hpp"
 #include "wire/enqueue_codec.hpp"
@@ -122,6 +123,7 @@ struct Record : std::enable_shared_from_this<Record> {
   std::shared_ptr<GuardedObject> object;  // if it is active in this process
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
+  std::unique_ptr<RecordPositions> positions;
   std::unique_ptr<PatchLog> patches;
   std::unique_ptr<EventCache> events;  // from a rollback until its cell is removed
   std::unique_ptr<std::string> view;   // as JSON; null or empty: none
@@ -170,17 +172,18 @@ struct DurableShard {
   [[nodiscard]] bool serves() const { return epoch != 0 && !releasing; }
 
   EntityShard& entities;
-  std::uint32_t number = 0;        // in the store; a split or merge changes it between leases
-  std::uint64_t epoch = 0;         // 0: no lease
-  std::uint64_t owner = 0;         // this node, once it has had a lease
-  store::Timeline timeline;        // of the lease
-  Time confirmed_until{};          // the lease has surely not expired before this
-  Time valid_until{};              // for reads from memory
-  std::uint32_t database = 0;      // of its lease, or of the last attempt to get one
-  bool following = false;          // that database refused the lease; the shard may have moved
-  bool passed_over = false;        // its open batch had to wait, and is in no queue
-  bool knows_releases = false;     // under this lease; see DurableRuntime::check_releases
-  std::uint64_t awaited_read = 0;  // for that
+  std::uint32_t number = 0;            // in the store; a split or merge changes it between leases
+  std::uint64_t epoch = 0;             // 0: no lease
+  std::uint64_t owner = 0;             // this node, once it has had a lease
+  store::Timeline timeline;            // of the lease
+  Time confirmed_until{};              // the lease has surely not expired before this
+  Time valid_until{};                  // for reads from memory
+  std::uint32_t database = 0;          // of its lease, or of the last attempt to get one
+  bool following = false;              // that database refused the lease; the shard may have moved
+  bool passed_over = false;            // its open batch had to wait, and is in no queue
+  bool knows_releases = false;         // under this lease; see DurableRuntime::check_releases
+  std::uint64_t awaited_read = 0;      // for that
+  std::uint64_t awaited_registry = 0;  // likewise for SubscriptionPort::may_serve
   bool wanted = false;
   bool acquiring = false;
   bool releasing = false;
@@ -208,6 +211,10 @@ class DurableTable {
         outputs_(outputs),
         tracer_(tracer),
         large_bytes_(has_lanes ? context.config.large_value_bytes : SIZE_MAX) {}
+
+  // It is set before the first pass.
+  void set_subscriptions(SubscriptionPort& port) { subscriptions_ = &port; }
+  [[nodiscard]] SubscriptionPort& subscriptions() const { return *subscriptions_; }
 
   DurableShard& shard(EntityShard& entities) {
     if (entities.durable == nullptr)
@@ -248,6 +255,13 @@ class DurableTable {
   }
   // The call joins the next commit, with its operation id.
   void hold(Record& record, CallPtr call);
+  // `done` gets true once the shard's finished turns are committed, and the store has confirmed the
+  // lease after this call. `bytes`: what it holds until then.
+  void check_lease(DurableShard& shard, std::size_t bytes, Send done) {
+    Batch& check = batch(shard);
+    check.usage.add(1, bytes);
+    shard.entities.output.queue.hold(check.barrier, HeldSend{std::move(done), 0});
+  }
   // Tells Outputs how the batch has ended.
   void end(Batch& batch, Errc code, std::string_view why = {}) {
     for (MessageTrace& trace : batch.traces) tracer_.record(trace, batch.sent, why);
@@ -295,6 +309,7 @@ class DurableTable {
   DataContext& context_;
   Outputs& outputs_;
   Tracer& tracer_;
+  SubscriptionPort* subscriptions_ = nullptr;
   const std::size_t large_bytes_;
   Usage outbox_, enqueued_, hashes_, cached_events_;
   std::deque<NextCommit> commits_{1};  // by database

@@ -173,6 +173,10 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
     return parts_.leases.lose(record.shard, Errc::stale_owner,
                               "another writer changed entity " + record.id);
   }
+  if (!record.loaded && !stored.reminders.empty()) {
+    if (const Status read = parts_.table.subscriptions().restore(record, stored.reminders); !read)
+      return refuse_damaged(record, read.message());
+  }
   record.stored = {stored.revision, std::move(stored.state), std::move(stored.events)};
   if (record.events) record.events->assign(record.stored.events);
   record.committed_revision = stored.revision;

@@ -6,7 +6,6 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr const char* kReleasesType = "$releases";
-constexpr milliseconds kReleasesLeaseMax{2000};  // a node that dies with it delays new releases
 
 std::vector<store::EntityKey> keys_of_histories(const std::vector<std::string>& types) {
   std::vector<store::EntityKey> keys;
@@ -31,67 +30,29 @@ Result<TypeReleases::Stored> decode_history(const store::StoredEntity& entity) {
 }  // namespace
 
 ReleaseStore::ReleaseStore(DataContext& context, std::shared_ptr<Completions> completions)
-    : context_(context), completions_(std::move(completions)) {
-  const NodeInfo& self = context.config.self;
-  owner_ = {node_key(kReleasesType + self.name, self.incarnation).value, self.name,
-            self.incarnation};
-}
+    : documents_(context, std::move(completions), kReleasesType) {}
 
-void ReleaseStore::read(std::vector<std::string> types, std::function<void(Result<Read>)> done) {
-  busy_ = true;
-  std::vector<store::EntityKey> keys = keys_of_histories(types);
-  auto decode = [this, types = std::move(types),
-                 done = std::move(done)](const Result<std::vector<store::StoredEntity>>& loaded) {
-    busy_ = false;
+void ReleaseStore::read(const std::vector<std::string>& types,
+                        std::function<void(Result<Read>)> done) {
+  documents_.read(types, [types, done = std::move(done)](const DocumentStore::Loaded& loaded) {
     if (!loaded) return done(loaded.error());
     Read found;
     for (std::size_t i = 0; i < loaded->size(); ++i)
       found.emplace(types.at(i), decode_history((*loaded)[i]));
     done(std::move(found));
-  };
-  context_.config.store.custom->load(std::move(keys), completions_->into_pass(std::move(decode)));
+  });
 }
 
 void ReleaseStore::write(Histories histories, std::function<void(Status)> done) {
-  busy_ = true;
-  auto granted = [this, histories = std::move(histories),
-                  done = std::move(done)](const Result<Store::Timed<store::Lease>>& leases) {
-    busy_ = leases && leases->results.front().granted;
-    if (busy_) return commit(histories, leases->results.front(), done);
-    done(leases ? Status(Errc::busy, "another node is storing a release") : leases.error());
+  auto make = [histories = std::move(histories)](std::int64_t /*now_ms*/,
+                                                 std::uint64_t /*timeline*/) {
+    DocumentStore::Writes writes;
+    for (const auto& [type, stored] : histories)
+      writes.push_back(DocumentStore::replacement(type, stored.revision, release::History::kFormat,
+                                                  stored.history.encode()));
+    return writes;
   };
-  const StoreOptions& options = context_.config.store;
-  options.custom->acquire(owner_, std::min(options.lease_time, kReleasesLeaseMax),
-                          {{.type = kReleasesType, .layout = "1"}},
-                          completions_->into_pass(std::move(granted)));
-}
-
-void ReleaseStore::commit(const Histories& histories, const store::Lease& lease,
-                          std::function<void(Status)> done) {
-  store::ShardCommit shard{.fence = {kReleasesType, 0, lease.epoch, owner_.key, lease.timeline},
-                           .release = true};
-  for (const auto& [type, stored] : histories) {
-    const std::uint64_t next = stored.revision + 1;
-    const auto data = std::make_shared<const std::string>(stored.history.encode());
-    shard.writes.push_back(
-        {type, stored.revision, next, store::State{next, release::History::kFormat, data}});
-  }
-  const bool releases_only = histories.empty();
-  auto ended = [this, lease, releases_only,
-                done = std::move(done)](const Result<std::vector<store::Outcome>>& outcomes) {
-    busy_ = false;
-    Status outcome = outcomes ? Status() : outcomes.error();
-    if (outcomes && outcomes->front() != store::Outcome::committed)
-      outcome = {Errc::busy, "another node has stored a release"};
-    if (!outcomes || outcomes->front() != store::Outcome::conflict || releases_only)
-      return done(outcome);
-    busy_ = true;  // a commit that fails keeps its lease
-    commit({}, lease, [done, outcome](const Status& /*released*/) { done(outcome); });
-  };
-  store::Commit commit{owner_.key, ++commits_, {std::move(shard)}};
-  commit.older_readers = context_.has_older_member();
-  context_.config.store.custom->commit(std::make_shared<const store::Commit>(std::move(commit)),
-                                       completions_->into_pass(std::move(ended)));
+  documents_.write(std::move(make), std::move(done));
 }
 
 ReleaseStore::Histories ReleaseStore::read_all(Store& store) {

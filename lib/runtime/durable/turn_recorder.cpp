@@ -104,6 +104,8 @@ void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
     }
     if (durable.asked) refusal->code = Errc::handler_failed;  // a retry would ask again
     roll_back(record, turn, result, *refusal);
+  } else if (turn.kind == Turn::Kind::invoke && turn.letters.front()->traits.event) {
+    apply_event(record, turn, result);
   } else {
     apply(record, turn, changes);
   }
@@ -114,6 +116,7 @@ void TurnRecorder::record(Record& record, Turn& turn, TurnResult& result) {
 void TurnRecorder::erase(Record& record) {
   Changes changes{.erase = record.is_stored()};
   write(record, changes, false);
+  if (record.positions) parts_.table.subscriptions().on_purged(record);
   parts_.reminders.cancel_all(record);
   record.spoiled = true;
 }
@@ -302,6 +305,15 @@ void TurnRecorder::apply(Record& record, Turn& turn, Changes& changes) {
   parts_.activations.request_stop(*turn.shard, *turn.cell, StopReason::requested);
 }
 
+// Its source takes an empty reply to mean that the cursor has advanced.
+void TurnRecorder::apply_event(Record& record, Turn& turn, TurnResult& result) {
+  const Letter& letter = *turn.letters.front();
+  if (has_refusal(*letter.call) || !parts_.table.subscriptions().advance_cursor(record, letter))
+    return roll_back(record, turn, result, {Errc::overloaded, "an earlier event has failed"});
+  apply(record, turn, result.changes);
+  parts_.calls.set_reply(*letter.call, {});
+}
+
 void TurnRecorder::write_entity(Record& record, Changes& changes) {
   const Behaviour& behaviour = record.shard.entities.kind.behaviour;
   if (record.narrowed || record.shard.entities.kind.info->releases->has_gaps()) [[unlikely]]
@@ -312,6 +324,8 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
     // The members that hash by bytes are those that cannot read a patch.
     record.patches->add(record.stored, changes, context_.fingerprints == FingerprintBy::value);
   }
+  if (behaviour.persistence == Persistence::events && (changes.erase || !changes.events.empty()))
+    parts_.table.subscriptions().before_change(record);
   store::EntityWrite& write = parts_.table.write(record, 0);
   UsageShare& usage = record.shard.open->usage;
   for (std::string& event : changes.events) {
@@ -344,6 +358,7 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
         changes.trim_to, write.revision - std::min(write.revision, kept), write.revision);
     obsolete = std::max(obsolete, parts_.followers.trim_limit(record, unwanted));
   }
+  if (record.positions) obsolete = parts_.table.subscriptions().trim_limit(record, obsolete);
   if (obsolete <= write.remove_events_to) return;
   write.remove_events_to = obsolete;
   std::erase_if(write.events,

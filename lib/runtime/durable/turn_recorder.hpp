@@ -44,6 +44,7 @@ class TurnRecorder {
   void commit_draft(Record& record, Cell& cell);
   void write(Record& record, Changes& changes, bool from_hook);
   void apply(Record& record, Turn& turn, Changes& changes);
+  void apply_event(Record& record, Turn& turn, TurnResult& result);
   void write_entity(Record& record, Changes& changes);
   void fold_patches(Record& record, StopReason reason);
   void write_view(Record& record, Changes& changes);

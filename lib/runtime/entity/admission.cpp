@@ -227,6 +227,10 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
            "the operation id must be a string of 1 to 64 bytes");
     return false;
   }
+  if (traits.event && shard.kind.durable == nullptr) {
+    refuse(shard, message, Errc::not_ready, "the subscribed type is no longer durable");
+    return false;
+  }
   if (const char* const why = traits.adaptable ? unadaptable(shard.kind, message) : nullptr) {
     refuse(shard, message, Errc::invalid_argument, why);
     return false;

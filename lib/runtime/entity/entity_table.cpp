@@ -55,6 +55,8 @@ LetterTraits traits_of(const EntityKind& kind, const std::vector<MethodOptions>&
     // A retry policy gives every ask an id, and a read may safely run again.
     traits.has_operation = headers.operation && !traits.coalesce;
     traits.outbox = headers.outbox;
+    // An entity could put that header on a tell, but its outbox would add an operation id.
+    traits.event = headers.outbox && !headers.operation && !headers.event.empty();
     traits.not_a_read = headers.read && traits.access != MethodAccess::read_only;
     traits.suspect = headers.outbox && headers.tries && headers.tries->deaths > 0;
     traits.prime_suspect = traits.suspect && headers.tries->deaths > 1;

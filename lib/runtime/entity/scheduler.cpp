@@ -11,7 +11,8 @@ namespace {
 
 // Its attempts are counted, so no other message may share its batch.
 bool runs_alone(const EntityShard& shard, const LetterTraits& traits) {
-  return traits.outbox && (traits.suspect || !shard.kind.options().redelivery.empty());
+  return traits.outbox &&
+         (traits.suspect || traits.event || !shard.kind.options().redelivery.empty());
 }
 
 bool needs_other_release(const EntityShard& shard, const Letter& letter) {
@@ -229,6 +230,11 @@ bool Scheduler::ends_unhandled(Work& work, Letter& letter) {
     table_.recycle(work.mailbox.take(letter));
     return true;
   }
+  if (letter.traits.event && work.turns.empty() &&
+      work.shard->kind.durable->settles(work, letter)) {
+    table_.recycle(work.mailbox.take(letter));
+    return true;
+  }
   if (work.meter != nullptr) [[unlikely]] {
     if (const auto refusal = shedder_.judge_head(work, letter, {})) {
       turns_.refuse(work.mailbox.take(letter), refusal->view());
@@ -302,6 +308,7 @@ bool Scheduler::may_follow(Work& work, Letter& letter) {
   const EntityShard& shard = *work.shard;
   const LetterTraits& traits = letter.traits;
   if (traits.kind == LetterTraits::Kind::passivate) return false;
+  if (traits.event && !shard.kind.durable->continues_run(work, letter)) return false;
   if (work.overlaps(traits.access)) return true;
   if (context_.config.test != nullptr && shard.kind.durable != nullptr) return false;  // Reloads
   // A message stays here if what happens to it depends on the turns before it.
@@ -341,6 +348,7 @@ bool Scheduler::is_prepared(Work& work, const Letter* letter) {
   if (kind.remember == nullptr || work.cell->phase() != core::Phase::inactive) return true;
   const bool stays_inactive =
       letter != nullptr && (letter->traits.kind == LetterTraits::Kind::passivate ||
+                            (letter->traits.event && letter->message().method.starts_with('$')) ||
                             is_moot(work, *letter) || is_needless_reindex(work, *letter));
   return stays_inactive || kind.remember->may_activate(work);
 }

@@ -68,6 +68,11 @@ class DurablePort {
   virtual Status purge(Work& work, const ReplyAddress& caller) = 0;
   // An ask with kEventsMethod. Unless it fails, it will be answered.
   virtual Status read_events(EntityShard& shard, const wire::Message& ask) = 0;
+  // These two are for a letter with LetterTraits::event. The first says whether it may follow the
+  // turns in progress. The second is for a prepared entity without turns, and returns true if it
+  // has answered the letter, which then must not run.
+  virtual bool continues_run(const Work& work, const Letter& letter) = 0;
+  virtual bool settles(const Work& work, const Letter& letter) = 0;
   // For a prepared entity; see InterruptedTells.
   virtual void store_dead_letter(Work& work, store::OutboxMessage notice) = 0;
   // The entity is inactive and has no messages.

@@ -41,6 +41,7 @@ struct LetterTraits {
   bool chained = false;  // a handler is waiting for the reply
   bool has_operation = false;
   bool outbox = false;  // a tell that is sent as an ask, to be acknowledged
+  bool event = false;   // from a subscription, which also sets `outbox`
   bool reminder = false;
   bool suspect = false;        // a worker has died while it ran
   bool prime_suspect = false;  // several have

@@ -310,9 +310,12 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
 
 // Its outbox may be waiting for the answer to a later copy, which would otherwise run uncounted.
 void Turns::refuse_copies(Work& work, const Letter& suspect) {
-  const auto operation = wire::parse_headers(suspect.message().headers).operation;
-  Letters copies = work.mailbox.take_if([&](const Letter& one) {
-    return one.traits.outbox && wire::parse_headers(one.message().headers).operation == operation;
+  const auto identity = [](const Letter& letter) {
+    const wire::Headers headers = wire::parse_headers(letter.message().headers);
+    return std::string(headers.operation.value_or(headers.event));
+  };
+  Letters copies = work.mailbox.take_if([&, own = identity(suspect)](const Letter& one) {
+    return one.traits.outbox && identity(one) == own;
   });
   while (!copies.empty()) refuse(copies.pop(), ReplyView::of(wire::worker_died_error()));
 }

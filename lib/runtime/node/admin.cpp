@@ -381,6 +381,8 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
     return give_up_queued(plane.parts(), filter->type.value_or(""), to);
   } else if (is_release_method(call.method)) {
     return answer_release_method(plane.parts(), call.method, call.payload, to);
+  } else if (answer_subscription_method(plane, call.method, call.payload, to)) {
+    return;
   } else if (call.method == "metrics") {
     return answer_result(plane, to, admin_metrics(plane));
   } else {
@@ -390,7 +392,8 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
          "$node has status, members, shards, where, load, latency, down, order, plan, "
          "database_plan, flush_remembered, queues, give_up_queued, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
-         "releases, describe, check_release, retire_release, "
+         "releases, describe, check_release, retire_release, subscriptions, parked_sources, "
+         "change_subscription, "
          "workers, failures, deduplicates, partitions, repartition, query, stored_ids and store_*",
          {}});
   }

@@ -1,6 +1,7 @@
 // `query_store`: stored records as the maps of PROTOCOL.md "Administration".
 #include <algorithm>
 
+#include "base/model/subscription.hpp"
 #include "runtime/node/admin_writer.hpp"
 #include "shardbus/codec.hpp"
 #include "shardbus/store.hpp"
@@ -69,7 +70,9 @@ class StoreRecordWriter {
     out_.value("outbox");
     write(entity.outbox);
     out_.value("reminders");
-    write(entity.reminders);
+    std::vector<store::Reminder> reminders = entity.reminders;
+    std::erase_if(reminders, is_position_row);
+    write(reminders);
   }
 
   void write(const store::Event& event) {

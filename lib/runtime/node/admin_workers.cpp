@@ -1,6 +1,7 @@
 #include "runtime/node/admin_workers.hpp"
 
 #include "runtime/node/admin_writer.hpp"
+#include "runtime/subscriptions/subscriptions.hpp"
 #include "shardbus/store.hpp"
 
 namespace shardbus::runtime {
@@ -156,7 +157,7 @@ void write_failures(AdminWriter& out, const DataParts& parts, bool with_texts) {
 std::string admin_workers(DataPlane& plane) {
   DataParts& parts = plane.parts();
   AdminWriter out;
-  out.map(9);
+  out.map(10);
   out.entry("node", plane.config().self.name);
   out.value(std::string_view("workers"));
   out.array(parts.remote.workers().all().size());
@@ -176,7 +177,11 @@ std::string admin_workers(DataPlane& plane) {
   const auto oldest = parts.storage ? parts.storage->oldest_outbox_message() : std::nullopt;
   out.value(std::string_view("outbox_oldest_ms"));
   oldest ? out.value(oldest->count()) : out.nil();
-  return std::string(out.result());
+  out.value(std::string_view("subscriptions"));
+  const Subscriptions* const subscriptions =
+      parts.storage ? parts.storage->subscriptions() : nullptr;
+  return std::string(out.result()) +
+         (subscriptions != nullptr ? subscriptions->recent_lag() : "\x90");
 }
 
 std::string admin_failures(DataPlane& plane) {

@@ -128,6 +128,7 @@ void store_partition(const SharedRouting& routing, const Partition& next,
 }
 
 class RoutedStore final : public Store,
+                          public BacklogReader,
                           public DatabaseSet,
                           public DeadLetterRemover,
                           public EntityScrubber,
@@ -283,6 +284,23 @@ class RoutedStore final : public Store,
       done(all);
     };
     in_turn<Scrubbed>(std::move(databases), ask, std::move(sum));
+  }
+
+  void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override {
+    using Page = std::vector<BacklogRow>;
+    const auto ask = [routing = routing_, query](std::uint32_t database, Done<Page> part) {
+      routing->pools().at(database)->read_backlog(query, std::move(part));
+    };
+    auto merge = [limit = query.limit,
+                  done = std::move(done)](const Result<std::vector<Page>>& parts) mutable {
+      if (!parts) return done(parts.error());
+      Page all;
+      for (const Page& part : *parts) all.insert(all.end(), part.begin(), part.end());
+      std::ranges::sort(all);
+      all.resize(std::min<std::size_t>(all.size(), limit));
+      done(std::move(all));
+    };
+    in_turn<Page>(pools().numbers(), ask, std::move(merge));
   }
 
   void summarize(Done<std::vector<TypeSummary>> done) override {

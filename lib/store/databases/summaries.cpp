@@ -28,7 +28,8 @@ constexpr std::array<CountedTable, 6> kCountedTables{{
      "SELECT id, count(*) FROM shardbus.outbox WHERE type = $1::bigint AND id >= $2 "
      "GROUP BY id ORDER BY id LIMIT 5000"},
     {&TypeSummary::reminders,
-     "SELECT id, count(*) FROM shardbus.reminders WHERE type = $1::bigint AND id >= $2 "
+     "SELECT id, count(*) FILTER (WHERE due_ms < 1::bigint << 52) "  // see kPositionRowsFrom
+     "FROM shardbus.reminders WHERE type = $1::bigint AND id >= $2 "
      "GROUP BY id ORDER BY id LIMIT 5000"},
     {&TypeSummary::remembered,
      "SELECT id, count(*) FROM shardbus.remembered WHERE type = $1::bigint AND id >= $2 "

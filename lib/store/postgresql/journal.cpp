@@ -6,42 +6,75 @@ namespace shardbus::store::postgresql {
 namespace {
 
 // An append leaves the entity's row alone, so its revision may be that of the last event. Revisions
-// are consecutive, so `near` bounds the rows that any plan reads.
+// are consecutive except at an erase, so `near` bounds the rows that any plan reads. The ranges
+// borrow the row type of written events, which has the same columns.
 std::string journal_sql(const std::string& order) {
   return R"(SELECT coalesce(p.revision, 0), p.version, p.checksum, p.epoch, p.time_ms, p.data,
-      e.revision, e.has_state
-    FROM (
+      e.revision, e.has_state, k.part
+    FROM unnest($1::shardbus.event_write[]) k(part, type, id, lowest, highest, most), LATERAL (
       SELECT (state IS NOT NULL)::int::bigint AS has_state, greatest(revision, (
-          SELECT revision FROM shardbus.events WHERE (type, id) = ($1::bigint, $2::bytea)
+          SELECT revision FROM shardbus.events WHERE (type, id) = (k.type, k.id)
           ORDER BY revision DESC LIMIT 1)) AS revision, (
           SELECT revision FROM shardbus.events
-          WHERE (type, id) = ($1, $2) AND revision BETWEEN $3::bigint AND $4::bigint
+          WHERE (type, id) = (k.type, k.id) AND revision BETWEEN lowest AND highest
           ORDER BY revision)" +
          order + R"( LIMIT 1) AS near
-      FROM shardbus.entities WHERE (type, id) = ($1, $2) OFFSET 0) e
+      FROM shardbus.entities WHERE (type, id) = (k.type, k.id) OFFSET 0) e
     LEFT JOIN LATERAL (
       SELECT *, row_number() OVER w AS place, sum(length(data)) OVER w - length(data) AS before
-      FROM shardbus.events WHERE (type, id) = ($1, $2)
-        AND revision BETWEEN greatest($3, e.near - $5::bigint) AND least($4, e.near + $5)
+      FROM shardbus.events WHERE (type, id) = (k.type, k.id)
+        AND revision BETWEEN greatest(lowest, e.near - most) AND least(highest, e.near + most)
       WINDOW w AS (ORDER BY revision)" +
          order + R"( ROWS UNBOUNDED PRECEDING)) p
-    ON place <= $5 AND (place <= 2 OR before <= $6::bigint) ORDER BY place)";
+    ON place <= most AND (place <= 2 OR before <= $2::bigint) ORDER BY k.part, place)";
 }
+
+// A move leaves a copy of its rows behind.
+constexpr const char* kBacklogSql = R"(
+  SELECT due_ms, id, payload, greatest(
+      (SELECT revision FROM shardbus.entities WHERE (type, id) = ($1::bigint, r.id)),
+      (SELECT revision FROM shardbus.events WHERE (type, id) = ($1, r.id)
+       ORDER BY revision DESC LIMIT 1))
+  FROM (
+    SELECT due_ms, id, payload FROM shardbus.reminders
+    WHERE type + 0 = $1::bigint AND due_ms BETWEEN $2::bigint AND $4::bigint
+      AND (due_ms > $2 OR id >= $3::bytea)
+      AND shard % 65536 NOT IN (SELECT root FROM shardbus.away WHERE type = $1)
+    ORDER BY due_ms, id LIMIT $5::bigint) r
+  ORDER BY due_ms, id)";
 
 }  // namespace
 
-JournalSlice read_journal_slice(Connection& db, std::int64_t type, const JournalRange& range) {
+std::vector<JournalSlice> read_journal_slices(
+    Connection& db, const RowTypes& row_types, const std::vector<JournalRange>& ranges,
+    const std::function<std::int64_t(const std::string&)>& number_of) {
   static const std::string kForwards = journal_sql(""), kBackwards = journal_sql(" DESC");
-  Rows rows = db.query(
-      (range.backwards ? kBackwards : kForwards).c_str(),
-      {type, range.entity.id, range.lowest, range.highest, range.limit, JournalRange::kBytes});
-  JournalSlice slice;
-  while (rows.next()) {
-    slice.revision = rows.u64(6);
-    slice.has_state = rows.u64(7) != 0;
-    if (rows.u64(0) != 0) add_event(rows, slice);
+  std::vector<JournalSlice> slices(ranges.size());
+  for (const bool backwards : {false, true}) {
+    RowArray wanted(row_types, "event_write");
+    for (std::size_t i = 0; i < ranges.size(); ++i) {
+      const JournalRange& range = ranges[i];
+      if (range.backwards != backwards) continue;
+      wanted.add({i, number_of(range.entity.type), range.entity.id, range.lowest, range.highest,
+                  range.limit});
+    }
+    if (wanted.empty()) continue;
+    Rows rows = db.query((backwards ? kBackwards : kForwards).c_str(),
+                         {wanted.value(), JournalRange::kBytes});
+    while (rows.next()) {
+      JournalSlice& slice = slices.at(rows.u64(8));
+      slice.revision = rows.u64(6);
+      slice.has_state = rows.u64(7) != 0;
+      if (rows.u64(0) != 0) add_event(rows, slice);
+    }
   }
-  return slice;
+  return slices;
+}
+
+std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
+                                          const BacklogQuery& query) {
+  return read_backlog_rows(
+      db.query(kBacklogSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
 }
 
 }  // namespace shardbus::store::postgresql

@@ -1,11 +1,19 @@
-// JournalReader for one entity. Errors are thrown as ResultError.
+// The queries of JournalReader and BacklogReader. Errors are thrown as ResultError.
 #pragma once
 
-#include "base/model/journal.hpp"
+#include <functional>
+
 #include "store/postgresql/connection.hpp"
+#include "store/postgresql/row_array.hpp"
 
 namespace shardbus::store::postgresql {
 
-JournalSlice read_journal_slice(Connection& db, std::int64_t type, const JournalRange& range);
+// One query for each direction. `number_of` gives the number of a type.
+std::vector<JournalSlice> read_journal_slices(
+    Connection& db, const RowTypes& row_types, const std::vector<JournalRange>& ranges,
+    const std::function<std::int64_t(const std::string&)>& number_of);
+
+std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
+                                          const BacklogQuery& query);
 
 }  // namespace shardbus::store::postgresql

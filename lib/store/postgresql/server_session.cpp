@@ -10,6 +10,22 @@
 namespace shardbus::store::postgresql {
 namespace {
 
+// The positions of subscriptions do not count as reminders.
+constexpr const char* kSummarySql = R"(
+  SELECT name, entities, events, operations, outbox, reminders - (
+      SELECT count(*) FROM shardbus.reminders WHERE due_ms >= $2::bigint
+        AND type + 0 = (SELECT type FROM shardbus.types WHERE (cluster, name) = ($1, s.name))),
+    dead_letters, remembered, leases, highest_epoch
+  FROM shardbus.summarize($1) s)";
+
+// An erased entity may still have events that wait for a subscriber.
+constexpr const char* kScanIdsSql = R"(
+  SELECT o_id, '', o_stored AND (
+    SELECT state IS NOT NULL OR state_revision = 0 OR state_revision < (
+      SELECT max(revision) FROM shardbus.events WHERE (type, id) = ($1, o_id))
+    FROM shardbus.entities WHERE (type, id) = ($1, o_id))
+  FROM shardbus.scan_ids($1, $2, $3))";
+
 constexpr const char* kDeadLettersSql = R"(
   SELECT sequence, created_ms, number, code, time_ms, payload, to_type, to_id, method, headers,
     error, (SELECT name FROM shardbus.types WHERE type = page.type), id
@@ -223,8 +239,13 @@ class ServerSession final : public Session {
     return removed;
   }
 
-  JournalSlice journal(const JournalRange& range) override {
-    return read_journal_slice(*db_, type(range.entity.type), range);
+  std::vector<JournalSlice> journals(const std::vector<JournalRange>& ranges) override {
+    return read_journal_slices(*db_, row_types_, ranges,
+                               [this](const std::string& name) { return type(name); });
+  }
+
+  std::vector<BacklogRow> backlog(const BacklogQuery& query) override {
+    return read_backlog_page(*db_, type(query.type), query);
   }
 
   Scrubbed scrub(const Scrub& what) override {
@@ -232,7 +253,7 @@ class ServerSession final : public Session {
   }
 
   std::vector<TypeSummary> summarize() override {
-    Rows rows = db_->query("SELECT * FROM shardbus.summarize($1)", {options_.cluster});
+    Rows rows = db_->query(kSummarySql, {options_.cluster, kPositionRowsFrom});
     std::vector<TypeSummary> types;
     while (rows.next()) types.push_back(read_summary(rows));
     return types;
@@ -244,9 +265,7 @@ class ServerSession final : public Session {
       return read_scan(range, db_->query("SELECT *, true FROM shardbus.scan_views($1, $2, $3, $4)",
                                          {of, range.from, range.limit, kScanBytes}));
     }
-    return read_scan(range,
-                     db_->query("SELECT o_id, '', o_stored FROM shardbus.scan_ids($1, $2, $3)",
-                                {of, range.from, range.limit}));
+    return read_scan(range, db_->query(kScanIdsSql, {of, range.from, range.limit}));
   }
 
   std::vector<RememberedId> remembered(const std::string& name, std::uint32_t shard,

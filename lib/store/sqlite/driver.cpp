@@ -1,6 +1,7 @@
 #include "store/pooled_store.hpp"
 #include "store/sqlite/due_search.hpp"
 #include "store/sqlite/file_lock.hpp"
+#include "store/sqlite/journal.hpp"
 #include "store/sqlite/schema.hpp"
 #include "store/sqlite/tables.hpp"
 
@@ -14,7 +15,7 @@ constexpr const char* kSummarySql = R"(
     (SELECT count(*) FROM events WHERE type = t.type),
     (SELECT count(*) FROM operations WHERE type = t.type),
     (SELECT count(*) FROM outbox WHERE type = t.type),
-    (SELECT count(*) FROM reminders WHERE type = t.type),
+    (SELECT count(*) FROM reminders WHERE type = t.type AND due_ms < ?3),
     (SELECT count(*) FROM dead_letters WHERE type = t.type),
     (SELECT count(*) FROM remembered WHERE type = t.type),
     (SELECT count(*) FROM leases WHERE type = t.type AND held AND ?2),
@@ -30,8 +31,8 @@ constexpr const char* kDeadLettersSql = R"(
 constexpr const char* kScanViewsSql =
     "SELECT id, document, 1 FROM view_rows WHERE type = ? AND id >= ? ORDER BY id";
 constexpr const char* kScanIdsSql = R"(
-  SELECT id, NULL,
-    typeof(state) <> 'null' OR EXISTS (SELECT 1 FROM events WHERE type = e.type AND id = e.id)
+  SELECT id, NULL, typeof(state) <> 'null' OR EXISTS (SELECT 1 FROM events
+    WHERE type = e.type AND id = e.id AND revision > coalesce(state_revision, 0))
   FROM entities e LEFT JOIN states USING (entity) WHERE type = ? AND id >= ? ORDER BY id)";
 
 // Beside max(), SQLite takes the other columns from the row that has the maximum.
@@ -164,27 +165,18 @@ class FileSession final : public Session {
     return page;
   }
 
-  JournalSlice journal(const JournalRange& range) override {
+  std::vector<JournalSlice> journals(const std::vector<JournalRange>& ranges) override {
     Tables tables = reading(reader_);
-    const auto type = tables.type(range.entity.type).number;
-    Rows entity = reader_.query(
-        "SELECT revision, typeof(state) <> 'null' FROM entities LEFT JOIN states USING (entity) "
-        "WHERE type = ? AND id = ?",
-        {type, range.entity.id});
-    if (!entity.next()) return {};
-    JournalSlice slice{entity.u64(0), entity.u64(1) != 0};
-    Rows rows = reader_.query(
-        range.backwards
-            ? "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
-              "WHERE type = ? AND id = ? AND revision BETWEEN ? AND ? ORDER BY revision DESC"
-            : "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
-              "WHERE type = ? AND id = ? AND revision BETWEEN ? AND ? ORDER BY revision",
-        {type, range.entity.id, range.lowest, range.highest});
-    for (std::size_t bytes = 0; range.takes_more(slice.events.size(), bytes) && rows.next();) {
-      add_event(rows, slice);
-      bytes += slice.events.back().data.size();
-    }
-    return slice;
+    std::vector<JournalSlice> slices;
+    slices.reserve(ranges.size());
+    for (const JournalRange& range : ranges)
+      slices.push_back(read_journal_slice(reader_, tables.type(range.entity.type).number, range));
+    return slices;
+  }
+
+  std::vector<BacklogRow> backlog(const BacklogQuery& query) override {
+    Tables tables = reading(reader_);
+    return read_backlog_page(reader_, tables.type(query.type).number, query);
   }
 
   std::vector<DeadLetter> dead_letters(std::uint64_t after_number, std::uint32_t limit) override {
@@ -238,7 +230,8 @@ class FileSession final : public Session {
   }
 
   std::vector<TypeSummary> summarize() override {
-    Rows rows = inspector_.query(kSummarySql, {options_.cluster, lock_.has_writer()});
+    Rows rows =
+        inspector_.query(kSummarySql, {options_.cluster, lock_.has_writer(), kPositionRowsFrom});
     std::vector<TypeSummary> types;
     while (rows.next()) types.push_back(read_summary(rows));
     return types;

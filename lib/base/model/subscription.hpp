@@ -1,0 +1,69 @@
+// What the node and its store share about subscriptions (lib/wire/SUBSCRIPTIONS.md).
+#pragma once
+
+#include <array>
+
+#include "shardbus/store.hpp"
+
+namespace shardbus {
+
+// What a receiver's code declares for one source type.
+struct SubscriptionSpec {
+  enum class After : std::uint8_t { zero, oldest, now };  // the numbers are stored
+  static constexpr std::array<std::string_view, 3> kAfterNames{"0", "oldest", "now"};
+  static constexpr std::uint32_t kBucketsMax = 65536;
+
+  [[nodiscard]] std::string_view after_name() const {
+    return kAfterNames.at(static_cast<std::size_t>(after));
+  }
+  friend bool operator==(const SubscriptionSpec&, const SubscriptionSpec&) = default;
+
+  std::string method{};
+  After after = After::zero;
+  std::optional<std::string> to{};
+  std::uint32_t buckets = 0;  // 0: none
+  std::string on_notice{};
+};
+
+// An entity's positions in subscriptions are stored as reminders that are due at this time or
+// later, which is never. So commits, backups, splits and moves need no rules for them.
+inline constexpr std::int64_t kPositionRowsFrom = std::int64_t{1} << 52;
+
+inline bool is_position_row(const store::Reminder& row) {
+  return row.due_ms >= kPositionRowsFrom;
+}
+
+struct BacklogRow {
+  friend auto operator<=>(const BacklogRow&, const BacklogRow&) = default;
+
+  std::int64_t due_ms = 0;
+  std::string id;
+  std::string payload;
+  std::uint64_t revision = 0;  // of the entity
+};
+
+// Asks for the position rows of a type, ordered by due time and id.
+struct BacklogQuery {
+  // Makes it the query for the next page. False: this one was the last.
+  bool continue_after(const std::vector<BacklogRow>& page) {
+    if (page.size() < limit) return false;
+    from_due = page.back().due_ms;
+    from_id = page.back().id + '\0';
+    return true;
+  }
+
+  std::string type;
+  std::int64_t from_due = 0;
+  std::string from_id{};  // the lowest one wanted at that time
+  std::int64_t to_due = 0;
+  std::uint32_t limit = 1000;
+};
+
+// A second base of each built-in Store. Threads and callbacks are as for that.
+class BacklogReader {
+ public:
+  virtual ~BacklogReader() = default;
+  virtual void read_backlog(BacklogQuery query, Store::Done<std::vector<BacklogRow>> done) = 0;
+};
+
+}  // namespace shardbus

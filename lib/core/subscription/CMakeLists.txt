@@ -1,0 +1,1 @@
+shardbus_module(subscriptions SOURCES delivery_plan.cpp positions.cpp registry.cpp)

@@ -1,0 +1,208 @@
+#include "core/subscription/delivery_plan.hpp"
+
+#include <algorithm>
+
+#include "base/invariant.hpp"
+#include "wire/patch.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+using After = SubscriptionSpec::After;
+using Position = wire::EventPosition;
+
+constexpr std::uint32_t kSearchPage = 32;
+
+bool is_searching(const Progress& progress) {
+  return progress.search && !progress.search->done;
+}
+
+// The revision after which the receiver needs events.
+std::uint64_t reached_by(const Progress& progress) {
+  if (progress.cursor.has_begun()) return progress.cursor.at.revision;
+  return progress.search ? progress.search->highest : 0;
+}
+
+// Makes one plan.
+class Planner {
+ public:
+  Planner(const Source& source, Progress& progress, JournalSlice slice)
+      : source_(source), progress_(progress), slice_(std::move(slice)) {}
+
+  Plan plan() && {
+    if (is_searching(progress_)) return continue_search();
+    if (!cursor_.has_begun()) return begin();
+    if (cursor_.generation < source_.subscription.generation) return jump(Cursor().at, "replayed");
+    if (reached_ > source_.committed) return reset();
+    const bool has_own = !events_.empty() && events_.front().revision == reached_;
+    if (has_own) {
+      const Position own = Position::of(events_.front());
+      if (progress_.confirmed && own != cursor_.at) return reset();
+      cursor_.at = own;
+      events_.erase(events_.begin());
+    }
+    if (last_missing() == reached_) return continue_at_next();
+    // Trimming leaves no holes. A read may end inside one, so only its first revision is certain.
+    if (has_own) return jump({.revision = reached_ + 1}, "erased");
+    return may_be_trimmed() ? expire() : jump({.revision = last_missing()}, "erased");
+  }
+
+ private:
+  [[nodiscard]] std::uint64_t last_missing() const {
+    return events_.empty() ? source_.committed : events_.front().revision - 1;
+  }
+  [[nodiscard]] bool may_be_trimmed() const {
+    return reached_ < source_.mark.intact && (source_.trims || source_.mark.overflowed);
+  }
+  [[nodiscard]] bool is_skipped() const {
+    const std::optional<Failure>& failure = source_.mark.failure;
+    return failure && failure->skips && failure->revision == reached_ + 1;
+  }
+  [[nodiscard]] Plan make(Plan::Kind kind, const Position& to = {}) const {
+    const std::uint64_t generation = std::max(cursor_.generation, source_.subscription.generation);
+    return {kind, true, reached_ + 1, {to, generation, cursor_.resets}};
+  }
+
+  // With an `error`, the receiver or an operator has to accept it.
+  [[nodiscard]] Plan jump(const Position& to, std::string_view notice, Status error = {}) const {
+    Plan plan = make(Plan::Kind::jump, to);
+    if (is_skipped()) return plan;
+    if (!spec_.on_notice.empty()) plan.notice = notice;
+    if (!error && plan.notice.empty()) plan.kind = Plan::Kind::park;
+    plan.error = std::move(error);
+    return plan;
+  }
+
+  Plan start_search(std::int64_t before_ms, std::uint64_t highest) {
+    progress_.search = {before_ms, std::min(highest, source_.committed)};
+    return {};
+  }
+
+  Plan continue_search() {
+    Progress::Search& search = *progress_.search;
+    const auto found = std::ranges::find_if(
+        events_, [&search](const store::Event& one) { return one.time_ms < search.before_ms; });
+    search.done = found != events_.end() || events_.empty();
+    if (found != events_.end()) {
+      search.highest = found->revision;
+    } else {
+      search.highest = events_.empty() ? 0 : events_.back().revision - 1;
+    }
+    return {};
+  }
+
+  // Whatever was written under the mark counts as new, even if the clock has not moved.
+  Plan begin() {
+    if (spec_.after == After::now && !progress_.search)
+      return start_search(source_.subscription.since_ms, source_.mark.intact);
+    const bool wants_all = spec_.after == After::zero || source_.mark.overflowed;
+    if (last_missing() > reached_ && wants_all && may_be_trimmed()) return expire();
+    reached_ = last_missing();
+    Plan plan = continue_at_next();
+    plan.needs_lease_check = plan.needs_lease_check || reached_ > 0 || progress_.search;
+    return plan;
+  }
+
+  [[nodiscard]] Plan expire() const {
+    return jump(
+        {.revision = last_missing()}, "expired",
+        {Errc::history_expired, "the revisions " + std::to_string(reached_ + 1) + " to " +
+                                    std::to_string(last_missing()) + " were trimmed; skip them, " +
+                                    (cursor_.has_begun() ? "" : "subscribe after `oldest`, ") +
+                                    "or handle notices"});
+  }
+
+  // After a notice, the receiver gets all events again. After a skip, it gets those that are newer
+  // than its last one.
+  Plan reset() {
+    Position to = Cursor().at;
+    if (is_skipped() && cursor_.at.kind != Position::Kind::cursor) {
+      to = {.revision = source_.committed};
+    } else if (is_skipped()) {
+      if (!progress_.search) return start_search(cursor_.at.time_ms + 1, reached_);
+      to = {.revision = progress_.search->highest};
+    }
+    Plan plan = jump(to, "changed",
+                     {Errc::history_changed,
+                      "the receiver has applied revision " + std::to_string(reached_) +
+                          ", which the source's database has lost; repair the receiver and skip "
+                          "this, or handle notices"});
+    ++plan.to.resets;
+    return plan;
+  }
+
+  Plan continue_at_next() {
+    if (events_.empty()) return make(Plan::Kind::rest);
+    if (!slice_.fault && std::exchange(progress_.limit, 1) > 1) return {};  // to find the event
+    const store::Event& next = events_.front();
+    if (!slice_.fault) return jump({.revision = next.revision}, {}, slice_.fault);
+    // A patch is left from a time when the type stored states.
+    if (is_skipped() || wire::is_patch(next.data)) return jump(Position::of(next), {});
+    if (next.data.size() > wire::kFollowedBytesMax) {
+      return jump(Position::of(next), {},
+                  {Errc::too_large, "the event has " + std::to_string(next.data.size()) +
+                                        " bytes, and a delivery carries " +
+                                        std::to_string(wire::kFollowedBytesMax) + "; skip it"});
+    }
+    Plan plan = make(Plan::Kind::events);
+    plan.needs_lease_check = false;
+    for (store::Event& event : events_) {
+      if (event.revision != plan.revision + plan.events.size() ||
+          plan.events.size() == progress_.limit || wire::is_patch(event.data) ||
+          event.data.size() > wire::kFollowedBytesMax)
+        break;
+      plan.events.push_back(std::move(event));
+    }
+    invariant(!plan.events.empty() && plan.events.back().revision <= source_.committed,
+              "a receiver gets only committed events, without a gap");
+    return plan;
+  }
+
+  const Source& source_;
+  Progress& progress_;
+  JournalSlice slice_;
+  const SubscriptionSpec& spec_ = source_.subscription.spec;
+  Cursor& cursor_ = progress_.cursor;
+  std::vector<store::Event>& events_ = slice_.events;
+  std::uint64_t reached_ = reached_by(progress_);
+};
+
+}  // namespace
+
+Progress Progress::presumed(const Subscription& subscription, const Mark& mark) {
+  Progress progress;
+  if (mark.acknowledged > 0)
+    progress.cursor = {{.revision = mark.acknowledged}, subscription.generation};
+  if (mark.failure) progress.limit = 1;
+  return progress;
+}
+
+void Progress::confirm(const Cursor& reported) {
+  if (std::exchange(cursor, reported) != reported) search.reset();
+  confirmed = true;
+}
+
+Cursor Plan::after(std::size_t applied) const {
+  if (events.empty()) return to;
+  return {Position::of(events.at(applied - 1)), to.generation, to.resets};
+}
+
+// The cursor's own event is read too, to complete the cursor or to compare it.
+JournalRange next_range(const Progress& progress, std::uint64_t committed) {
+  if (is_searching(progress)) return {{}, 1, progress.search->highest, kSearchPage, true};
+  const Cursor& cursor = progress.cursor;
+  const bool is_bare = progress.confirmed && cursor.at.kind == Position::Kind::revision;
+  const std::uint32_t own = cursor.has_begun() && !is_bare ? 1 : 0;
+  return {{}, reached_by(progress) + 1 - own, committed, progress.limit + own};
+}
+
+// The receiver refuses events that do not continue its cursor, so only those may be sent on a
+// guess.
+Plan plan_delivery(const Source& source, Progress& progress, JournalSlice slice) {
+  Plan plan = Planner(source, progress, std::move(slice)).plan();
+  if (progress.confirmed || plan.kind == Plan::Kind::events || plan.kind == Plan::Kind::read)
+    return plan;
+  return {.kind = Plan::Kind::probe, .revision = plan.revision};
+}
+
+}  // namespace shardbus::subscription

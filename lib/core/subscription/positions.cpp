@@ -1,0 +1,218 @@
+#include "core/subscription/positions.hpp"
+
+#include "wire/fields.hpp"
+#include "wire/headers.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+constexpr std::uint64_t kRowFormat = 1;
+// A mark's due time holds its subscription and its age, so the index by time finds it.
+constexpr std::int64_t kTimesPerSubscription = std::int64_t{1} << 42;
+
+std::int64_t first_due(std::uint32_t number) {
+  return kPositionRowsFrom + number * kTimesPerSubscription;
+}
+
+std::uint64_t unsigned_time(std::int64_t time_ms) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(time_ms, 0));
+}
+
+void write_cursor(wire::Writer& out, const Cursor& cursor) {
+  out.array(7);
+  out.uint(kRowFormat);
+  out.uint(static_cast<std::uint64_t>(cursor.at.kind));
+  out.uint(cursor.at.revision);
+  out.uint(cursor.at.epoch);
+  out.uint(unsigned_time(cursor.at.time_ms));
+  out.uint(cursor.generation);
+  out.uint(cursor.resets);
+}
+
+Cursor read_cursor(wire::Cursor& in) {
+  Cursor cursor;
+  wire::read_array(in, 7, [&] {
+    if (in.uint() != kRowFormat) return in.fail();
+    cursor = {{static_cast<wire::EventPosition::Kind>(in.uint(2)), in.uint(), in.uint(UINT64_MAX),
+               static_cast<std::int64_t>(in.uint())},
+              in.uint(),
+              in.uint()};
+  });
+  return cursor;
+}
+
+void write_failure(wire::Writer& out, const Failure& failure) {
+  out.array(6);
+  out.uint(failure.revision);
+  out.uint(failure.attempts);
+  out.uint(failure.deaths);
+  out.uint(unsigned_time(failure.time_ms));
+  out.boolean(failure.skips);
+  out.str(failure.error);
+}
+
+Failure read_failure(wire::Cursor& in) {
+  Failure failure;
+  wire::read_array(in, 6, [&] {
+    failure = {in.uint(),
+               in.narrow<std::uint32_t>(),
+               in.narrow<std::uint32_t>(),
+               static_cast<std::int64_t>(in.uint()),
+               in.boolean(),
+               std::string(in.text(in.remaining()))};
+  });
+  return failure;
+}
+
+}  // namespace
+
+std::optional<Cursor> Cursor::decode(std::string_view bytes) {
+  wire::Cursor in(bytes);
+  const Cursor cursor = read_cursor(in);
+  return in.ok() ? std::optional(cursor) : std::nullopt;
+}
+
+std::string Cursor::encode() const {
+  std::string bytes;
+  wire::Writer out(bytes);
+  write_cursor(out, *this);
+  return bytes;
+}
+
+bool Cursor::matches(const Cursor& other) const {
+  if (generation != other.generation || resets != other.resets) return false;
+  if (at.kind == other.at.kind) return at == other.at;
+  return has_begun() && other.has_begun() && at.revision == other.at.revision;
+}
+
+// An event that keeps killing workers would hold up all other sources.
+std::int64_t Failure::retry_ms(std::int64_t attached_ms) const {
+  constexpr std::uint32_t kDeathsMax = 4, kDoublingsMax = 7, kFrequentAttempts = 30;
+  constexpr std::int64_t kMinuteMs = 60'000, kFirstMs = 50;
+  if (time_ms == 0) return 0;
+  if (deaths >= kDeathsMax) return time_ms + 60 * kMinuteMs;
+  if (time_ms < attached_ms) return 0;
+  if (attempts > kFrequentAttempts) return time_ms + kMinuteMs;
+  return time_ms + (kFirstMs << std::min(attempts, kDoublingsMax));
+}
+
+std::optional<Mark> Mark::decode(std::int64_t due_ms, std::string_view payload) {
+  Mark mark{.number = static_cast<std::uint32_t>((due_ms - first_due(0)) / kTimesPerSubscription),
+            .since_ms = due_ms % kTimesPerSubscription};
+  wire::Cursor in(payload);
+  wire::read_array(in, 7, [&] {
+    if (in.uint() != kRowFormat) return in.fail();
+    mark.receiver = in.text(wire::kTypeBytesMax);
+    mark.acknowledged = in.uint();
+    mark.intact = in.uint();
+    mark.trim_to = in.uint();
+    mark.overflowed = in.boolean();
+    if (!in.take_nil()) mark.failure = read_failure(in);
+  });
+  return in.ok() ? std::optional(std::move(mark)) : std::nullopt;
+}
+
+BacklogQuery Mark::query(const std::string& source, std::uint32_t number) {
+  return {.type = source, .from_due = first_due(number), .to_due = first_due(number + 1) - 1};
+}
+
+store::Reminder Mark::row() const {
+  store::Reminder stored{
+      "\xff>" + receiver,
+      first_due(number) + std::clamp<std::int64_t>(since_ms, 0, kTimesPerSubscription - 1), 0,
+      "$backlog"};
+  wire::Writer out(stored.payload);
+  out.array(7);
+  out.uint(kRowFormat);
+  out.str(receiver);
+  out.uint(acknowledged);
+  out.uint(intact);
+  out.uint(trim_to);
+  out.boolean(overflowed);
+  failure ? write_failure(out, *failure) : out.nil();
+  return stored;
+}
+
+// The acknowledged event stays too, because the receiver's cursor is compared with it.
+std::uint64_t Mark::trim_limit(std::uint64_t wanted, std::int64_t now_ms) const {
+  const std::uint64_t spared = now_ms - since_ms > kSparedFor.count() ? 0 : kSparedMax;
+  const std::uint64_t delivered = std::max<std::uint64_t>(acknowledged, 1) - 1;
+  return std::clamp(delivered, wanted - std::min(wanted, spared), wanted);
+}
+
+bool Mark::note_trim(std::uint64_t wanted, std::uint64_t trimmed) {
+  const std::tuple before(trim_to, intact, overflowed);
+  if (trimmed < wanted) trim_to = std::max(trim_to, wanted);
+  intact = std::max(intact, trimmed);
+  overflowed = overflowed || trimmed > acknowledged;
+  return before != std::tuple(trim_to, intact, overflowed);
+}
+
+std::string cursor_name(std::string_view source, std::string_view id) {
+  return std::string("\xff<").append(source).append("\xff").append(id);
+}
+
+store::Reminder cursor_row(const std::string& name, const Cursor& cursor) {
+  return {name, kPositionRowsFrom, 0, "$cursor", cursor.encode()};
+}
+
+std::optional<Delivery> Delivery::decode(std::string_view raw) {
+  Delivery delivery;
+  wire::Cursor in(raw);
+  wire::read_array(in, 4, [&] {
+    delivery = {static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::skip))),
+                in.bytes(raw.size()), read_cursor(in), read_cursor(in)};
+  });
+  return in.ok() ? std::optional(delivery) : std::nullopt;
+}
+
+// The value is a bin, so that the many readers of other headers can pass over it at once.
+std::string Delivery::headers(const store::Timeline& sender, std::uint32_t deaths) const {
+  constexpr std::size_t kUsualBytes = 128;
+  std::string value, all;
+  value.reserve(kUsualBytes);
+  all.reserve(kUsualBytes + name.size());
+  wire::Writer inner(value), out(all);
+  inner.array(4);
+  inner.uint(static_cast<std::uint64_t>(kind));
+  inner.bin(name);
+  write_cursor(inner, from);
+  write_cursor(inner, to);
+  out.map(3);
+  out.str("$outbox");
+  out.boolean(true);
+  out.str("$event");
+  out.bin(value);
+  out.str("$timeline");
+  out.array(2);
+  out.uint(sender.database);
+  out.uint(sender.number);
+  return deaths == 0 ? all : wire::with_tries(all, {.deaths = deaths});
+}
+
+std::string packed_event(const store::Event& event, std::string_view source_id) {
+  constexpr std::size_t kFramingBytes = 80;
+  std::string payload;
+  payload.reserve(kFramingBytes + event.data.size() + source_id.size());
+  wire::Writer out(payload);
+  out.array(6);
+  wire::write_event_elements(out, event);
+  out.bin(source_id);
+  return payload;
+}
+
+std::string packed_notice(std::string_view kind, std::string_view source_id,
+                          std::uint64_t revision) {
+  std::string payload;
+  wire::Writer out(payload);
+  out.map(3);
+  out.str("kind");
+  out.str(kind);
+  out.str("source");
+  wire::valid_utf8(source_id) ? out.str(source_id) : out.bin(source_id);
+  out.str("revision");
+  out.uint(revision);
+  return payload;
+}
+
+}  // namespace shardbus::subscription

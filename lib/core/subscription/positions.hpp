@@ -1,0 +1,101 @@
+// What a source and a receiver store about their subscription, and what they send each other.
+// SUBSCRIPTIONS.md has the formats.
+#pragma once
+
+#include "base/model/subscription.hpp"
+#include "wire/events_codec.hpp"
+
+namespace shardbus::subscription {
+
+// How far a receiver has come in one source. It changes only in the commit of the handler that has
+// run, and only if the delivery names its present value.
+struct Cursor {
+  static std::optional<Cursor> decode(std::string_view bytes);
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] bool has_begun() const { return at.has_revision(); }
+  // A bare revision matches any event with that revision.
+  [[nodiscard]] bool matches(const Cursor& other) const;
+  friend bool operator==(const Cursor&, const Cursor&) = default;
+
+  wire::EventPosition at{wire::EventPosition::Kind::oldest};
+  // These two keep a delayed delivery from matching once the cursor has gone back.
+  std::uint64_t generation = 0;  // see Subscription
+  std::uint64_t resets = 0;
+};
+
+// Why a source is parked.
+struct Failure {
+  // By the store's clock. A receiver that came at `attached_ms` may have a fix, and need not wait.
+  [[nodiscard]] std::int64_t retry_ms(std::int64_t attached_ms) const;
+  friend bool operator==(const Failure&, const Failure&) = default;
+
+  std::uint64_t revision = 0;
+  std::uint32_t attempts = 0;
+  std::uint32_t deaths = 0;  // of workers, in a row
+  std::int64_t time_ms = 0;  // of the last attempt; 0 if an operator wants the next one now
+  bool skips = false;        // an operator has given this revision up
+  std::string error{};
+};
+
+// A source has one for each subscription that may lack some of its events. It is committed with the
+// first of them.
+struct Mark {
+  static constexpr std::uint64_t kSparedMax = 10'000'000;
+  static constexpr milliseconds kSparedFor = std::chrono::days(14);
+
+  static std::optional<Mark> decode(std::int64_t due_ms, std::string_view payload);
+  // The rows of one subscription, oldest first.
+  static BacklogQuery query(const std::string& source, std::uint32_t number);
+  [[nodiscard]] store::Reminder row() const;
+  // How far the events may be trimmed now, at most to `wanted`.
+  [[nodiscard]] std::uint64_t trim_limit(std::uint64_t wanted, std::int64_t now_ms) const;
+  // Returns whether the mark has changed.
+  bool note_trim(std::uint64_t wanted, std::uint64_t trimmed);
+  friend bool operator==(const Mark&, const Mark&) = default;
+
+  std::string receiver{};
+  std::uint32_t number = 0;  // of the subscription
+  std::int64_t since_ms = 0;
+  std::uint64_t acknowledged = 0;  // a revision; 0 if the receiver may lack any event
+  std::uint64_t intact = 0;        // only an erase has removed anything after this revision
+  std::uint64_t trim_to = 0;       // once the events are delivered
+  bool overflowed = false;         // undelivered events have been trimmed
+  std::optional<Failure> failure{};
+};
+
+// The name of a receiver's row for one source.
+std::string cursor_name(std::string_view source, std::string_view id);
+store::Reminder cursor_row(const std::string& name, const Cursor& cursor);
+inline bool is_cursor_row(const store::Reminder& row) {
+  return row.due_ms == kPositionRowsFrom;
+}
+
+// The method of a delivery that runs no handler.
+inline constexpr std::string_view kControlMethod = "$subscription";
+
+// The header `$event`. Its name points into that.
+struct Delivery {
+  enum class Kind : std::uint8_t {
+    advance,  // to a receiver, as is the next
+    probe,
+    mark,  // to a source, as are the rest
+    retry,
+    skip,
+  };
+
+  static std::optional<Delivery> decode(std::string_view raw);
+  // All headers of its ask. `deaths`: see Failure.
+  [[nodiscard]] std::string headers(const store::Timeline& sender = {},
+                                    std::uint32_t deaths = 0) const;
+
+  Kind kind = Kind::advance;
+  std::string_view name{};  // of the cursor, or for a source, of the receiving type
+  Cursor from{}, to{};      // a skip names its revision in `to`
+};
+
+// The payloads of the receiver's two methods.
+std::string packed_event(const store::Event& event, std::string_view source_id);
+std::string packed_notice(std::string_view kind, std::string_view source_id,
+                          std::uint64_t revision);
+
+}  // namespace shardbus::subscription

@@ -1,0 +1,133 @@
+#include "core/subscription/registry.hpp"
+
+#include "base/hash.hpp"
+#include "wire/fields.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+constexpr std::uint32_t kSubscriptionElements = 13;
+
+void read_subscription(wire::Cursor& in, Subscription& one) {
+  one.receiver = in.text(wire::kTypeBytesMax);
+  one.source = in.text(wire::kTypeBytesMax);
+  one.spec.method = in.text(wire::kMethodBytesMax);
+  one.spec.after = static_cast<SubscriptionSpec::After>(in.uint(2));
+  if (!in.take_nil()) one.spec.to = in.bytes(wire::kEntityIdBytesMax);
+  one.spec.buckets = in.narrow<std::uint32_t>();
+  one.spec.on_notice = in.text(wire::kMethodBytesMax);
+  one.since_ms = static_cast<std::int64_t>(in.uint());
+  one.generation = in.uint();
+  one.sweeps = in.uint();
+  if (!in.take_nil()) one.sweep_from = in.bytes(wire::kEntityIdBytesMax + 1);
+  one.paused = in.boolean();
+  one.removed = in.boolean();
+}
+
+void write_subscription(wire::Writer& out, const Subscription& one) {
+  out.array(kSubscriptionElements);
+  out.str(one.receiver);
+  out.str(one.source);
+  out.str(one.spec.method);
+  out.uint(static_cast<std::uint64_t>(one.spec.after));
+  one.spec.to ? out.bin(*one.spec.to) : out.nil();
+  out.uint(one.spec.buckets);
+  out.str(one.spec.on_notice);
+  out.uint(static_cast<std::uint64_t>(one.since_ms));
+  out.uint(one.generation);
+  out.uint(one.sweeps);
+  one.sweep_from ? out.bin(*one.sweep_from) : out.nil();
+  out.boolean(one.paused);
+  out.boolean(one.removed);
+}
+
+}  // namespace
+
+std::string Subscription::receiver_of(const std::string& source_id) const {
+  if (spec.buckets == 0) return spec.to.value_or(source_id);
+  return std::to_string(shard_of(source_id, spec.buckets).value);
+}
+
+void Subscription::begin_sweep() {
+  ++sweeps;
+  sweep_from.emplace();
+}
+
+Result<Registry> Registry::decode(std::string_view bytes) {
+  Registry registry;
+  wire::Cursor in(bytes);
+  wire::read_array(in, 2, [&] {
+    wire::read_list(in, kSubscriptionsMax, registry.all_, [&](Subscription& one) {
+      one.number = static_cast<std::uint32_t>(registry.all_.size());
+      wire::read_array(in, kSubscriptionElements, [&] { read_subscription(in, one); });
+    });
+    for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
+      const std::uint64_t database = in.uint();
+      registry.timelines_[database] = in.uint();
+    }
+  });
+  if (in.ok() && in.remaining() == 0) return registry;
+  return Status(Errc::store_corrupt,
+                "the stored list of subscriptions is unreadable; restore it from a backup");
+}
+
+std::string Registry::encode() const {
+  std::string bytes;
+  wire::Writer out(bytes);
+  out.array(2);
+  out.array(all_.size());
+  for (const Subscription& one : all_) write_subscription(out, one);
+  out.map(timelines_.size());
+  for (const auto& [database, number] : timelines_) {
+    out.uint(database);
+    out.uint(number);
+  }
+  return bytes;
+}
+
+const Subscription* Registry::find(std::string_view receiver, std::string_view source) const {
+  const auto found = std::ranges::find_if(all_, [&](const Subscription& one) {
+    return one.receiver == receiver && one.source == source;
+  });
+  return found == all_.end() ? nullptr : &*found;
+}
+
+Subscription* Registry::find_live(std::string_view receiver, std::string_view source) {
+  const Subscription* const found = find(receiver, source);
+  return found == nullptr || found->removed ? nullptr : &all_[found->number - 1];
+}
+
+bool Registry::declare(const std::string& receiver, const std::string& source,
+                       const SubscriptionSpec& spec, std::int64_t now_ms) {
+  const Subscription* const known = find(receiver, source);
+  if (known == nullptr && all_.size() == kSubscriptionsMax) return false;
+  if (known == nullptr)
+    all_.push_back({static_cast<std::uint32_t>(all_.size() + 1), receiver, source});
+  Subscription& one = known == nullptr ? all_.back() : all_[known->number - 1];
+  const bool is_new = known == nullptr || std::exchange(one.removed, false);
+  if (is_new) {
+    one.since_ms = std::max<std::int64_t>(now_ms, 0);
+    one.paused = false;
+  }
+  if (is_new || one.spec.to != spec.to || one.spec.buckets != spec.buckets ||
+      one.spec.after != spec.after)
+    one.begin_sweep();
+  one.spec = spec;
+  return true;
+}
+
+void Registry::note_timeline(std::uint64_t database, std::uint64_t number) {
+  if (all_.empty() || number == 0) return;
+  std::uint64_t& latest = timelines_[database];
+  if (number <= latest) return;
+  latest = number;
+  if (timelines_.size() > 1) sweep_all();
+}
+
+void Registry::sweep_all() {
+  for (Subscription& one : all_) {
+    if (!one.removed) one.begin_sweep();
+  }
+}
+
+}  // namespace shardbus::subscription

@@ -1,0 +1,59 @@
+// The subscriptions of a cluster, as they are stored.
+#pragma once
+
+#include <map>
+
+#include "base/model/subscription.hpp"
+
+namespace shardbus::subscription {
+
+struct Subscription {
+  // The entity that gets the events of this one.
+  [[nodiscard]] std::string receiver_of(const std::string& source_id) const;
+  // For logs.
+  [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
+  void begin_sweep();
+  friend bool operator==(const Subscription&, const Subscription&) = default;
+
+  std::uint32_t number = 0;  // its place in the registry, from 1
+  std::string receiver{}, source{};
+  SubscriptionSpec spec{};
+  std::int64_t since_ms = 0;     // when it was declared, by the store's clock
+  std::uint64_t generation = 0;  // counts the replays
+  // A sweep has each stored source compare its events with its receiver's cursor.
+  std::uint64_t sweeps = 0;
+  std::optional<std::string> sweep_from{};  // the lowest id that the last one has yet to visit
+  bool paused = false;
+  bool removed = false;
+};
+
+// A removed subscription keeps its place and generation. So if it is declared again, its receivers
+// continue from their cursors, and get no event twice.
+class Registry {
+ public:
+  static constexpr std::uint32_t kFormat = 1;
+  static constexpr std::uint32_t kSubscriptionsMax = 1023;
+
+  // Errors: store_corrupt.
+  static Result<Registry> decode(std::string_view bytes);
+  [[nodiscard]] std::string encode() const;
+
+  [[nodiscard]] const std::vector<Subscription>& all() const { return all_; }
+  // It may be a removed one.
+  [[nodiscard]] const Subscription* find(std::string_view receiver, std::string_view source) const;
+  Subscription* find_live(std::string_view receiver, std::string_view source);
+
+  // False: the registry is full.
+  bool declare(const std::string& receiver, const std::string& source, const SubscriptionSpec& spec,
+               std::int64_t now_ms);
+  // One of several databases may lose commits alone, so a new timeline then calls for sweeps.
+  void note_timeline(std::uint64_t database, std::uint64_t number);
+  void sweep_all();
+  friend bool operator==(const Registry&, const Registry&) = default;
+
+ private:
+  std::vector<Subscription> all_;
+  std::map<std::uint64_t, std::uint64_t> timelines_;  // by database
+};
+
+}  // namespace shardbus::subscription

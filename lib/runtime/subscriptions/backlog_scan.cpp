@@ -1,0 +1,61 @@
+#include "runtime/subscriptions/backlog_scan.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+constexpr Duration kScanPeriod = std::chrono::seconds(3);
+
+}  // namespace
+
+Time BacklogScan::next_deadline() const {
+  constexpr std::size_t kQueuedLoadsMax = 512;
+  if (reading_ || !parts_.leases.holds_any(database_) || !flow_.wants_more() ||
+      parts_.loader.queued(database_) > kQueuedLoadsMax)
+    return kNever;
+  return query_ || grants_ != parts_.leases.grants() ? not_before_ : std::max(next_, not_before_);
+}
+
+void BacklogScan::step() {
+  const Time now = parts_.context.now;
+  if (next_deadline() > now) return;
+  if (!query_) {
+    const Subscription& subscription = flow_.subscription();
+    grants_ = parts_.leases.grants();
+    next_ = subscription.removed ? kNever : now + kScanPeriod;
+    spent_ = {};
+    if (std::ranges::count(parts_.source_shards(subscription.source), database_,
+                           &DurableShard::database) == 0)
+      return;
+    query_ = Mark::query(subscription.source, subscription.number);
+  }
+  reading_ = true;
+  auto done = [this, alive = weak_from_this(), now](const Result<std::vector<BacklogRow>>& rows) {
+    if (alive.expired()) return;
+    reading_ = false;
+    spent_ += parts_.context.now - now;
+    if (rows) return on_page(*rows);
+    not_before_ = parts_.context.now + 5 * runtime::StoreLink::kRetryDelay;
+  };
+  dynamic_cast<BacklogReader&>(*parts_.link.database(database_))
+      .read_backlog(*query_, parts_.link.completions()->into_pass(std::move(done)));
+}
+
+void BacklogScan::on_page(const std::vector<BacklogRow>& rows) {
+  const runtime::TypeInfo& type = *parts_.catalog.find(query_->type);
+  for (const BacklogRow& row : rows) {
+    const std::optional<ShardId> number = type.find_shard(row.id);
+    DurableShard* const shard = number ? parts_.served(type, *number) : nullptr;
+    if (shard == nullptr) continue;
+    next_ = std::min(next_, parts_.context.now + kScanPeriod);
+    const std::optional<Mark> mark = Mark::decode(row.due_ms, row.payload);
+    if (mark && !flow_.is_due(*mark)) continue;
+    Record& record = runtime::DurableTable::record(*shard, row.id);
+    record.loaded ? flow_.wake(record, false) : parts_.loader.load(record);
+  }
+  if (query_->continue_after(rows)) return;
+  query_.reset();
+  // Many parked sources must not keep the database busy.
+  if (parts_.context.config.test == nullptr) not_before_ = parts_.context.now + 4 * spent_;
+}
+
+}  // namespace shardbus::subscription

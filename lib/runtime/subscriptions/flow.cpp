@@ -1,0 +1,368 @@
+#include "runtime/subscriptions/flow.hpp"
+
+#include "wire/error_codec.hpp"
+#include "wire/text.hpp"
+#include "wire/workforce_codec.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+constexpr std::uint32_t kRoundMax = 256;
+// A mark's progress is stored this often, and it stays this long for further events.
+constexpr Duration kMarkPeriod = milliseconds(1500);
+
+std::shared_ptr<Lane> if_served(const std::weak_ptr<Lane>& weak) {
+  std::shared_ptr<Lane> lane = weak.lock();
+  return lane != nullptr && lane->record.shard.serves() ? lane : nullptr;
+}
+
+// The next read may have about 8 MiB if its sources are like these.
+std::size_t sources_like(const std::vector<JournalSlice>& slices) {
+  constexpr std::size_t kBytes = std::size_t{8} << 20, kFewest = 4, kMost = 256;
+  std::size_t largest = 1;
+  for (const JournalSlice& slice : slices) {
+    std::size_t bytes = 0;
+    for (const store::Event& event : slice.events) bytes += event.data.size();
+    largest = std::max(largest, bytes);
+  }
+  return std::clamp(kBytes / largest, kFewest, kMost);
+}
+
+}  // namespace
+
+// Only the first delivery that was not applied matters, because the later ones depend on it.
+struct Flow::Round {
+  void note(std::size_t index, const ReplyView& reply) {
+    if (index >= applied || (reply.ok() && reply.payload.empty())) return;
+    applied = index;
+    reported = reply.ok() ? Cursor::decode(reply.payload) : std::nullopt;
+    error = reply.ok() ? Status(Errc::malformed, "the answer is no cursor") : reply.status();
+  }
+
+  std::weak_ptr<Flow> flow;
+  std::weak_ptr<Lane> lane;
+  Plan plan;
+  Time began;
+  runtime::Usage size{std::max<std::size_t>(plan.events.size(), 1)};
+  std::size_t unanswered = size.items;
+  std::size_t applied = size.items;
+  std::optional<Cursor> reported{};
+  Status error{};  // counts only if nothing is reported
+};
+
+std::size_t Flow::lanes() const {
+  return static_cast<std::size_t>(counted_.use_count() - 1);
+}
+
+std::size_t Flow::queued() const {
+  std::size_t sum = 0;
+  for (const auto& [database, queue] : queues_) sum += queue.lanes.size();
+  return sum;
+}
+
+// A receiver of many sources gets no longer a mailbox than any other.
+std::size_t Flow::room() const {
+  const SubscriptionSpec& spec = subscription_.spec;
+  const std::size_t receivers = spec.to ? 1 : spec.buckets;
+  const std::size_t most =
+      std::min(parts_.window(), receivers == 0 ? SIZE_MAX : receivers * kRoundMax);
+  if (in_flight_.bytes > parts_.context.config.buffered_bytes / 4) return 0;
+  return most - std::min(most, in_flight_.items);
+}
+
+bool Flow::may_read(std::uint32_t database, const Queue& queue) const {
+  return !queue.reading && !queue.lanes.empty() && room() > 0 && !parts_.table.full(database);
+}
+
+bool Flow::wants_more() const {
+  constexpr std::size_t kQueuedMax = 2048;
+  return lanes() + kQueuedMax < kLanesMax && (queued() < kQueuedMax || lanes() >= kLanesMax / 2);
+}
+
+Mark& Flow::mark_of(const Lane& lane) const {
+  return EntityPositions::find(lane.record, subscription_.receiver)->mark;
+}
+
+Time Flow::retry_time(const Failure& failure) const {
+  return parts_.link.local_time(failure.retry_ms(parts_.link.store_time(began_)));
+}
+
+bool Flow::is_due(const Mark& mark) const {
+  return !mark.failure || subscription_.removed ||
+         retry_time(*mark.failure) <= parts_.context.app_now();
+}
+
+// While sources wait in the store, new ones leave room for them, or they would wait for ever.
+void Flow::wake(Record& record, bool was_written) {
+  EntityPositions::Marked* const marked = EntityPositions::find(record, subscription_.receiver);
+  if (marked == nullptr) return;
+  const bool is_new = marked->lane == nullptr;
+  if (is_new && lanes() >= (was_written ? kLanesMax / 2 : kLanesMax)) return (void)(missed_ = true);
+  if (is_new) {
+    marked->lane = std::make_shared<Lane>(Lane{
+        record, counted_, Progress::presumed(subscription_, marked->mark), parts_.context.now});
+    marked->lane->lingers = was_written && parts_.context.config.test == nullptr;
+  }
+  const LanePtr lane = marked->lane;
+  if (is_new) return is_due(marked->mark) ? queue(lane) : await_retry(lane);
+  if (lane->stage == Lane::Stage::idle) carry_on(lane);
+}
+
+void Flow::close() {
+  for (DurableShard& shard : parts_.table.shards()) {
+    if (lanes() == 0) return;
+    if (shard.type() != subscription_.source) continue;
+    for (const auto& [id, record] : shard.records) {
+      const auto* const marked = EntityPositions::find(*record, subscription_.receiver);
+      if (marked != nullptr && marked->lane != nullptr) drop(*marked->lane);
+    }
+  }
+}
+
+void Flow::queue(const LanePtr& lane) {
+  lane->stage = Lane::Stage::busy;
+  queues_[lane->record.shard.database].lanes.push_back(lane);
+}
+
+void Flow::drop(Lane& lane) {
+  parts_.table.may_evict(lane.record);
+  EntityPositions::find(lane.record, subscription_.receiver)->lane.reset();
+}
+
+void Flow::step() {
+  while (!timers_.empty() && timers_.begin()->first <= parts_.context.now) {
+    const auto due = timers_.extract(timers_.begin());
+    const LanePtr lane = if_served(due.mapped());
+    if (lane != nullptr && lane->wake_at == due.key()) on_timer(lane);
+  }
+  while (next_due() <= parts_.context.app_now()) {
+    if (const LanePtr lane = if_served(parked_.extract(parked_.begin()).mapped())) queue(lane);
+  }
+  for (const auto& [database, queue] : queues_) {
+    if (may_read(database, queue)) read(database);
+  }
+}
+
+Time Flow::next_deadline() const {
+  for (const auto& [database, queue] : queues_) {
+    if (may_read(database, queue)) return parts_.context.now;
+  }
+  return std::min(parts_.context.real_deadline(next_due()),
+                  timers_.empty() ? kNever : timers_.begin()->first);
+}
+
+void Flow::read(std::uint32_t database) {
+  Queue& waiting = queues_[database];
+  std::vector<std::pair<std::weak_ptr<Lane>, std::uint64_t>> readers;  // with their revisions
+  std::vector<JournalRange> ranges;
+  for (std::size_t left = room();
+       left > 0 && !waiting.lanes.empty() && ranges.size() < sources_per_read_;
+       waiting.lanes.pop_front()) {
+    const LanePtr lane = if_served(waiting.lanes.front());
+    if (lane == nullptr) continue;
+    Record& record = lane->record;
+    if (subscription_.removed) {
+      marks_.remove(record, subscription_.receiver);
+    } else if (record.shard.database != database) {
+      queue(lane);
+    } else {
+      Progress& progress = lane->progress;
+      if (std::exchange(lane->epoch, record.shard.epoch) != record.shard.epoch)
+        progress.search.reset();
+      progress.limit = std::min(progress.limit, static_cast<std::uint32_t>(parts_.window()));
+      JournalRange& range = ranges.emplace_back(next_range(progress, record.committed_revision));
+      range.entity = {record.shard.type(), record.id, record.shard.number};
+      readers.emplace_back(lane, record.committed_revision);
+      left -= std::clamp<std::size_t>(range.highest - std::min(range.lowest, range.highest), 1,
+                                      std::min<std::size_t>(left, progress.limit));
+    }
+  }
+  if (ranges.empty()) return;
+  waiting.reading = true;
+  ++open_;
+  auto done = [this, alive = weak_from_this(), database,
+               readers = std::move(readers)](Result<std::vector<JournalSlice>> slices) {
+    if (alive.expired()) return;
+    queues_[database].reading = false;
+    --open_;
+    if (slices) sources_per_read_ = sources_like(*slices);
+    for (std::size_t i = 0; i < readers.size(); ++i) {
+      const LanePtr lane = if_served(readers[i].first);
+      if (lane == nullptr) continue;
+      slices ? on_slice(lane, readers[i].second, std::move(slices->at(i)))
+             : on_error(lane, 0, slices.error());
+    }
+  };
+  dynamic_cast<JournalReader&>(*parts_.link.database(database))
+      .read_journals(std::move(ranges), parts_.link.completions()->into_pass(std::move(done)));
+}
+
+// A move to another database changes the epoch, and may have emptied the one that was read.
+void Flow::on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice slice) {
+  DurableShard& shard = lane->record.shard;
+  if (shard.epoch != lane->epoch) return queue(lane);
+  const bool trims = shard.entities.kind.behaviour.durability.keep_events >= 0;
+  Plan plan = plan_delivery({subscription_, mark_of(*lane), committed, trims}, lane->progress,
+                            std::move(slice));
+  if (!plan.needs_lease_check) return act(lane, committed, std::move(plan));
+  std::size_t bytes = 0;
+  for (const store::Event& event : plan.events) bytes += sizeof event + event.data.size();
+  const std::size_t items = plan.events.size();
+  ++open_;
+  in_flight_.items += items;
+  auto checked = [this, alive = weak_from_this(), weak = std::weak_ptr(lane), committed, items,
+                  plan = std::move(plan)](bool leased) mutable {
+    if (alive.expired()) return;
+    --open_;
+    in_flight_.items -= items;
+    if (const LanePtr same = if_served(weak)) {
+      leased && same->record.shard.epoch == same->epoch ? act(same, committed, std::move(plan))
+                                                        : queue(same);
+    }
+  };
+  parts_.table.check_lease(shard, bytes, std::move(checked));
+}
+
+void Flow::act(const LanePtr& lane, std::uint64_t committed, Plan plan) {
+  if (plan.kind == Plan::Kind::read) return queue(lane);
+  if (plan.kind == Plan::Kind::park) return park(lane, plan.revision, plan.error);
+  if (plan.kind != Plan::Kind::rest) return send(lane, std::move(plan));
+  on_progress(*lane, committed, 0);
+  carry_on(lane);
+}
+
+void Flow::send(const LanePtr& lane, Plan plan) {
+  constexpr std::uint32_t kDoublingsMax = 6;
+  const std::string source = lane->record.id;
+  const std::string receiver = subscription_.receiver_of(source);
+  const std::string name = cursor_name(subscription_.source, source);
+  const store::Timeline timeline = lane->record.shard.timeline;
+  const std::uint32_t deaths = mark_of(*lane).failure.value_or(Failure()).deaths;
+  const milliseconds timeout = kDefaultAskTimeout * (1 << std::min(lane->timeouts, kDoublingsMax));
+  const bool probes = plan.kind == Plan::Kind::probe;
+  Delivery delivery{
+      probes ? Delivery::Kind::probe : Delivery::Kind::advance, name, {}, lane->progress.cursor};
+  const auto round =
+      std::make_shared<Round>(Round{weak_from_this(), lane, std::move(plan), parts_.context.now});
+  Plan& sent = round->plan;
+  for (const store::Event& event : sent.events) round->size.bytes += event.data.size();
+  in_flight_ = {in_flight_.items + round->size.items, in_flight_.bytes + round->size.bytes};
+  ++open_;
+  for (std::size_t i = 0; i < round->size.items; ++i) {
+    delivery.from = std::exchange(delivery.to, sent.after(i + 1));
+    std::string_view method = kControlMethod;
+    std::string payload;
+    if (!sent.events.empty()) {
+      method = subscription_.spec.method;
+      payload = packed_event(sent.events[i], source);
+    } else if (!sent.notice.empty()) {
+      method = subscription_.spec.on_notice;
+      payload = packed_notice(sent.notice, source, sent.to.at.revision);
+    }
+    auto answered = [round, i](const ReplyView& reply) {
+      round->note(i, reply);
+      if (--round->unanswered > 0) return;
+      if (const auto flow = round->flow.lock()) flow->on_round(if_served(round->lane), *round);
+    };
+    parts_.ask(
+        {subscription_.receiver, receiver, method, payload, delivery.headers(timeline, deaths)},
+        timeout, std::move(answered));
+  }
+}
+
+// Short rounds keep a slow receiver's mailbox open to its other callers.
+void Flow::on_round(const LanePtr& lane, const Round& round) {
+  constexpr Duration kQuick = milliseconds(500);
+  --open_;
+  in_flight_ = {in_flight_.items - round.size.items, in_flight_.bytes - round.size.bytes};
+  if (lane == nullptr) return;
+  Progress& progress = lane->progress;
+  if (round.applied > 0) {
+    const bool quick = parts_.context.now - round.began < kQuick;
+    if (quick) lane->timeouts = 0;
+    if (!quick || round.applied == progress.limit)
+      progress.limit = std::clamp(quick ? progress.limit * 2 : progress.limit / 2, 1U, kRoundMax);
+    progress.confirm(round.plan.after(round.applied));
+    on_progress(*lane, progress.cursor.at.revision, progress.cursor.at.time_ms);
+  }
+  if (round.applied == round.size.items) return carry_on(lane);
+  if (!round.reported) return on_error(lane, round.plan.revision + round.applied, round.error);
+  progress.confirm(*round.reported);
+  Mark& mark = mark_of(*lane);
+  mark.acknowledged = std::min(mark.acknowledged, progress.cursor.at.revision);
+  queue(lane);
+}
+
+void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms) {
+  Mark& mark = mark_of(lane);
+  const bool is_urgent = mark.failure || revision < mark.acknowledged;
+  lane.errors = 0;
+  lane.delivered = mark.acknowledged = revision;
+  mark.since_ms = std::max(mark.since_ms, time_ms);
+  mark.failure.reset();
+  const bool is_behind = revision < lane.record.stored.revision;
+  if (!is_urgent && (!is_behind || parts_.context.now < lane.saved + kMarkPeriod)) return;
+  lane.saved = parts_.context.now;
+  marks_.save(lane.record, mark);
+}
+
+// An error that ought to pass parks its source once it lasts, so that an operator sees it.
+// `revision` is 0 if no event is to blame.
+void Flow::on_error(const LanePtr& lane, std::uint64_t revision, const Status& error) {
+  constexpr std::uint32_t kErrorsMax = 12, kDoublingsMax = 7, kPerTimeout = 3;
+  const bool is_late = error.code() == Errc::timeout || error.code() == Errc::expired;
+  lane->progress.limit = 1;
+  lane->timeouts += is_late ? 1 : 0;
+  lane->errors += is_late ? kPerTimeout : 1;
+  const bool passes = (runtime::is_passing(error.code()) || error.code() == Errc::no_such_type) &&
+                      error.cause() != wire::kCauseWorkerDied && lane->errors < kErrorsMax;
+  if (!passes && revision != 0) return park(lane, revision, error);
+  lane->stage = Lane::Stage::backing_off;
+  lane->wake_at = parts_.context.now + milliseconds(10 << std::min(lane->errors, kDoublingsMax));
+  timers_.emplace(lane->wake_at, lane);
+}
+
+void Flow::park(const LanePtr& lane, std::uint64_t revision, const Status& error) {
+  constexpr std::size_t kErrorBytesMax = 400;
+  Mark& mark = mark_of(*lane);
+  if (!mark.failure || mark.failure->revision != revision) mark.failure = Failure{revision};
+  Failure& failure = *mark.failure;
+  std::string scratch;
+  failure.error = wire::clean_text(error.message().substr(0, kErrorBytesMax), scratch);
+  failure.deaths = error.cause() == wire::kCauseWorkerDied ? failure.deaths + 1 : 0;
+  failure.time_ms = std::max<std::int64_t>(parts_.now_ms(), 1);
+  if (std::has_single_bit(++failure.attempts)) {
+    parts_.context.listener->log(LogLevel::warn, "subscription.parked",
+                                 subscription_.label() + " id=" + lane->record.id + " revision=" +
+                                     std::to_string(revision) + " error=" + failure.error);
+  }
+  marks_.save(lane->record, mark);
+  lane->progress.limit = 1;
+  await_retry(lane);
+}
+
+// BacklogScan finds those that are too many to keep.
+void Flow::await_retry(const LanePtr& lane) {
+  constexpr std::size_t kParkedMax = 1024;
+  if (parked_.size() >= kParkedMax) return drop(*lane);
+  parked_.emplace(retry_time(mark_of(*lane).failure.value()), lane);
+}
+
+// The mark stays while the source has an event that is not committed yet.
+void Flow::carry_on(const LanePtr& lane) {
+  if (lane->delivered < lane->record.committed_revision) return queue(lane);
+  lane->stage = Lane::Stage::idle;
+  if (lane->wake_at != kNever || lane->delivered < lane->record.stored.revision) return;
+  const bool lingers = lane->lingers && lanes() < kLanesMax * 3 / 8;
+  lane->wake_at = parts_.context.now + (lingers ? kMarkPeriod : Duration());
+  timers_.emplace(lane->wake_at, lane);
+}
+
+void Flow::on_timer(const LanePtr& lane) {
+  lane->wake_at = kNever;
+  if (lane->stage == Lane::Stage::backing_off) return queue(lane);
+  if (lane->stage == Lane::Stage::idle && lane->delivered == lane->record.stored.revision)
+    marks_.remove(lane->record, subscription_.receiver);
+}
+
+}  // namespace shardbus::subscription

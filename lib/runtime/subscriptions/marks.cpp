@@ -1,0 +1,87 @@
+#include "runtime/subscriptions/marks.hpp"
+
+namespace shardbus::subscription {
+
+// Once a sweep is over, a source without a mark has delivered everything.
+void Marks::ensure(Record& record, const Subscription& subscription) {
+  if (EntityPositions::find(record, subscription.receiver) != nullptr) return;
+  const std::uint64_t revision = record.stored.revision;
+  Mark mark{subscription.receiver, subscription.number, parts_.now_ms(),
+            subscription.sweep_from ? 0 : revision, record.is_stored() ? revision : 0};
+  put_row(parts_.table, record, mark.row());
+  EntityPositions::of(record).marks.push_back({std::move(mark)});
+}
+
+void Marks::doubt(Record& record, const Subscription& subscription) {
+  ensure(record, subscription);
+  auto& [mark, lane] = *EntityPositions::find(record, subscription.receiver);
+  mark.number = subscription.number;
+  mark.acknowledged = 0;
+  lane.reset();
+  put_row(parts_.table, record, mark.row());
+}
+
+Status Marks::unpark(Record& record, const Delivery& command) {
+  EntityPositions::Marked* const marked = EntityPositions::find(record, command.name);
+  if (marked == nullptr || !marked->mark.failure) {
+    return {Errc::invalid_argument,
+            "that source is not parked; `shardbusctl subscriptions` lists those that are"};
+  }
+  Failure& failure = *marked->mark.failure;
+  const bool skips = command.kind == Delivery::Kind::skip;
+  if (skips && command.to.at.revision != failure.revision) {
+    return {Errc::invalid_argument,
+            "that source is parked at revision " + std::to_string(failure.revision) + ", and not " +
+                std::to_string(command.to.at.revision) + "; look at that event before you skip it"};
+  }
+  failure.skips = failure.skips || skips;
+  failure.time_ms = 0;
+  marked->lane.reset();
+  put_row(parts_.table, record, marked->mark.row());
+  return {};
+}
+
+void Marks::save(Record& record, const Mark& mark) {
+  put_row(parts_.table, record, mark.row());
+  trim(record, trim_limit(record, mark.trim_to));
+}
+
+// The newest event stays, so that a changed history can be recognised. An erase is newer than that.
+void Marks::remove(Record& record, const std::string& receiver) {
+  const Mark mark = EntityPositions::find(record, receiver)->mark;
+  std::erase_if(EntityPositions::of(record).marks,
+                [&mark](const auto& one) { return one.mark.receiver == mark.receiver; });
+  remove_row(parts_.table, record, mark.row().name);
+  const std::uint64_t before_newest = std::max<std::uint64_t>(record.stored.revision, 1) - 1;
+  trim(record, trim_limit(record, std::min(mark.trim_to, before_newest)));
+}
+
+// One mark past its limit costs the others nothing, so all take what the strictest allows.
+std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted) {
+  if (wanted == 0) return 0;
+  std::vector<EntityPositions::Marked>& marks = EntityPositions::of(record).marks;
+  std::uint64_t allowed = wanted;
+  for (const auto& one : marks)
+    allowed = std::min(allowed, one.mark.trim_limit(wanted, parts_.now_ms()));
+  for (auto& one : marks) {
+    if (one.mark.note_trim(wanted, allowed)) put_row(parts_.table, record, one.mark.row());
+  }
+  return allowed;
+}
+
+void Marks::on_purged(Record& record) {
+  for (auto& [mark, lane] : EntityPositions::of(record).marks) {
+    mark = {mark.receiver, mark.number, mark.since_ms, mark.acknowledged};  // an error may quote it
+    lane.reset();
+    put_row(parts_.table, record, mark.row());
+  }
+  trim(record, record.stored.revision);
+}
+
+void Marks::trim(Record& record, std::uint64_t revision) {
+  store::EntityWrite& write = parts_.table.write(record, 0);
+  write.remove_events_to = std::max(write.remove_events_to, revision);
+  std::erase_if(write.events, [revision](const auto& one) { return one.revision <= revision; });
+}
+
+}  // namespace shardbus::subscription

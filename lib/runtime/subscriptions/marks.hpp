@@ -1,0 +1,33 @@
+// The stored side of a source: its marks, and the events that they keep from being trimmed.
+#pragma once
+
+#include "runtime/subscriptions/parts.hpp"
+
+namespace shardbus::subscription {
+
+// Every change joins the entity's next write, so a mark is never committed later than its events.
+class Marks {
+ public:
+  explicit Marks(const Parts& parts) : parts_(parts) {}
+
+  // Before the revision grows.
+  void ensure(Record& record, const Subscription& subscription);
+  // Has the source ask its receiver what it lacks.
+  void doubt(Record& record, const Subscription& subscription);
+  // An operator's retry or skip. Errors: invalid_argument.
+  Status unpark(Record& record, const Delivery& command);
+  // These two also trim what no mark needs any more.
+  void save(Record& record, const Mark& mark);
+  void remove(Record& record, const std::string& receiver);
+
+  // See SubscriptionPort.
+  std::uint64_t trim_limit(Record& record, std::uint64_t wanted);
+  void on_purged(Record& record);
+
+ private:
+  void trim(Record& record, std::uint64_t revision);
+
+  const Parts& parts_;
+};
+
+}  // namespace shardbus::subscription

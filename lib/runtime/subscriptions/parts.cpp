@@ -1,0 +1,92 @@
+#include "runtime/subscriptions/parts.hpp"
+
+namespace shardbus::subscription {
+
+std::vector<DurableShard*> Parts::source_shards(const std::string& type) const {
+  std::vector<DurableShard*> shards;
+  const runtime::TypeInfo* const info = catalog.find(type);
+  if (info == nullptr) return shards;
+  const runtime::EntityKind& kind = entities.table.kind(*info);
+  if (kind.behaviour.persistence != Persistence::events) return shards;
+  for (const auto& shard : kind.shards) {
+    if (shard != nullptr && shard->durable != nullptr && shard->durable->serves())
+      shards.push_back(shard->durable);
+  }
+  return shards;
+}
+
+DurableShard* Parts::served(const runtime::TypeInfo& type, ShardId shard) const {
+  const auto& shards = entities.table.kind(type).shards;
+  if (shard.value >= shards.size() || shards[shard.value] == nullptr) return nullptr;
+  DurableShard* const durable = shards[shard.value]->durable;
+  return durable != nullptr && durable->serves() ? durable : nullptr;
+}
+
+bool Parts::has_first_shard(const std::string& type) const {
+  const runtime::TypeInfo* const info = catalog.find(type);
+  return info != nullptr && served(*info, ShardId{0}) != nullptr;
+}
+
+bool Parts::has_source(const std::string& type) const {
+  const runtime::TypeInfo* const own = catalog.find(type);
+  if (own != nullptr && own->hosted()) return own->placement.persistence == Persistence::events;
+  const HostedType* const known = catalog.known(type);
+  return known != nullptr && known->placement.persistence == Persistence::events;
+}
+
+void Parts::ask_members(std::string_view method, std::string_view payload,
+                        const std::function<void(const ReplyView&)>& each,
+                        const std::function<void()>& done) const {
+  constexpr milliseconds kPatience{2000};
+  std::set<std::string> names{context.config.self.name};
+  for (const NodeInfo& peer : links.nodes()) names.insert(peer.name);
+  const auto left = std::make_shared<std::size_t>(names.size());
+  for (const std::string& name : names) {
+    ask({"$node", name, method, payload}, kPatience, [each, done, left](const ReplyView& reply) {
+      each(reply);
+      if (--*left == 0) done();
+    });
+  }
+}
+
+std::size_t Parts::window() const {
+  constexpr std::size_t kShare = 8, kMost = 8192;
+  const std::size_t room = std::min(context.config.buffered_messages, context.config.pending_asks);
+  return std::clamp<std::size_t>(room / kShare, 1, kMost);
+}
+
+EntityPositions& EntityPositions::of(Record& record) {
+  if (record.positions == nullptr) record.positions = std::make_unique<EntityPositions>();
+  return static_cast<EntityPositions&>(*record.positions);
+}
+
+EntityPositions::Marked* EntityPositions::find(Record& record, std::string_view receiver) {
+  if (record.positions == nullptr) return nullptr;
+  for (Marked& one : of(record).marks) {
+    if (one.mark.receiver == receiver) return &one;
+  }
+  return nullptr;
+}
+
+bool EntityPositions::is_sending() const {
+  return std::ranges::any_of(marks, [](const Marked& one) { return one.lane != nullptr; });
+}
+
+void put_row(runtime::DurableTable& table, Record& record, store::Reminder row) {
+  std::vector<store::Reminder>& rows = table.write(record, 0).reminders;
+  const auto same = std::ranges::find(rows, row.name, &store::Reminder::name);
+  if (same != rows.end()) {
+    *same = std::move(row);
+    return;
+  }
+  table.write(record, sizeof row + row.name.size() + row.payload.size());
+  rows.push_back(std::move(row));
+}
+
+void remove_row(runtime::DurableTable& table, Record& record, const std::string& name) {
+  store::EntityWrite& write = table.write(record, name.size());
+  std::erase_if(write.reminders, [&name](const store::Reminder& one) { return one.name == name; });
+  write.remove_reminders.push_back(name);
+}
+
+}  // namespace shardbus::subscription

@@ -1,0 +1,212 @@
+#include "runtime/subscriptions/registry_keeper.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+constexpr const char* kRegistryId = "all";
+constexpr std::size_t kWaitingMax = 1024;
+// Members are told of each change, so this only covers a lost message.
+constexpr Duration kRegistryPoll = std::chrono::seconds(2);
+
+Result<Registry> decode_registry(const store::StoredEntity& entity) {
+  if (!entity.fault) return entity.fault;
+  if (entity.state.data == nullptr) return Registry();
+  if (entity.state.version == Registry::kFormat) return Registry::decode(*entity.state.data);
+  return Status(Errc::version_mismatch, "the stored list of subscriptions has format " +
+                                            std::to_string(entity.state.version) +
+                                            "; upgrade this node");
+}
+
+}  // namespace
+
+RegistryKeeper::RegistryKeeper(const Parts& parts)
+    : parts_(parts), store_(parts.context, parts.link.completions(), "$subscriptions") {}
+
+const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscription) const {
+  const auto found = declared_.find({subscription.receiver, subscription.source});
+  return found == declared_.end() ? nullptr : &found->second.spec;
+}
+
+// The registry is in the first database, whose outage must not stop the shards of the others. Nor
+// may a damaged one stop the writers. A sweep makes up for what they have missed.
+bool RegistryKeeper::may_serve(DurableShard& shard) {
+  if (shard.awaited_registry == 0) shard.awaited_registry = reads_.demanded = reads_.begun + 1;
+  // A source that starts together with its receiver must not trim its first events.
+  const auto is_unstored = [&](const auto& one) {
+    const auto& [receiver, source] = one.first;
+    return one.second.here && source == shard.type() && registry_.find(receiver, source) == nullptr;
+  };
+  if (reads_.succeeded >= shard.awaited_registry)
+    return !has_news_ || !failure_ || std::ranges::none_of(declared_, is_unstored);
+  const bool lasts =
+      failure_.code() == Errc::store_corrupt || failure_.code() == Errc::version_mismatch;
+  if (reads_.failed < shard.awaited_registry || (shard.database == 0 && !lasts)) return false;
+  served_unread_ = true;
+  return true;
+}
+
+void RegistryKeeper::refresh(Done done) {
+  if (refreshes_.size() >= kWaitingMax)
+    return done({Errc::busy, "too many calls wait for the list of subscriptions"});
+  refreshes_.push_back(std::move(done));
+}
+
+void RegistryKeeper::change(Edit edit, Done done) {
+  if (edits_.size() >= kWaitingMax)
+    return done({Errc::busy, "too many subscriptions are being changed"});
+  edits_.push_back({std::move(edit), std::move(done)});
+}
+
+bool RegistryKeeper::has_work() const {
+  return reads_.demanded > reads_.succeeded || has_news_ || !refreshes_.empty() || !edits_.empty();
+}
+
+Time RegistryKeeper::next_deadline() const {
+  if (store_.busy()) return kNever;
+  return has_work() ? not_before_ : next_poll_;
+}
+
+void RegistryKeeper::step() {
+  if (seen_releases_ != parts_.catalog.release_changes()) review_releases();
+  if (seen_grants_ != parts_.leases.grants() && !registry_.all().empty()) review_databases();
+  if (next_deadline() <= parts_.context.now) read();
+}
+
+void RegistryKeeper::review_releases() {
+  seen_releases_ = parts_.catalog.release_changes();
+  std::map<Key, Declared> found;
+  for (const auto& [type, releases] : parts_.catalog.releases()) {
+    for (const release::Release& one : releases.history().releases()) {
+      for (const auto& [source, spec] : one.description->subscriptions) {
+        if (!releases.runs(one.description->digest)) continue;
+        const auto known = declared_.find({type, source});
+        const Time since =
+            known == declared_.end() ? parts_.context.app_now() : known->second.since;
+        found[{type, source}] = {spec, since, releases.is_hosted()};
+      }
+    }
+  }
+  if (found.empty() && declared_.empty()) return;
+  declared_ = std::move(found);
+  ++changes_;
+  reads_.demanded = reads_.begun + 1;
+}
+
+void RegistryKeeper::review_databases() {
+  seen_grants_ = parts_.leases.grants();
+  for (const DurableShard& shard : parts_.table.shards()) {
+    if (!shard.serves()) continue;
+    std::uint64_t& latest = timelines_[shard.timeline.database];
+    latest = std::max(latest, shard.timeline.number);
+  }
+  has_news_ = with_own_news(0) != registry_;
+}
+
+// A member before 0.4.0 writes events without marks. No sweep ends while there is one.
+Registry RegistryKeeper::with_own_news(std::int64_t now_ms) const {
+  Registry next = registry_;
+  for (const auto& [key, one] : declared_) {
+    // A test's clock stands still, so its earlier events have the same time.
+    const std::int64_t age_ms = (parts_.context.app_now() - one.since) / milliseconds(1) -
+                                (parts_.context.config.test != nullptr ? 1 : 0);
+    if (!one.here || next.declare(key.first, key.second, one.spec, now_ms - age_ms)) continue;
+    parts_.context.listener->log(LogLevel::error, "subscription.stalled",
+                                 "receiver=" + key.first + " source=" + key.second +
+                                     " error=the cluster has had 1023 subscriptions; reuse one");
+  }
+  for (const auto& [database, number] : timelines_) next.note_timeline(database, number);
+  const auto has_swept = [](const Subscription& one) {
+    return !one.removed && one.sweep_from != "";
+  };
+  if (owes_sweeps_ ||
+      (parts_.context.has_member_before_0_4 && std::ranges::any_of(next.all(), has_swept)))
+    next.sweep_all();
+  return next;
+}
+
+void RegistryKeeper::read() {
+  ++reads_.begun;
+  store_.read({kRegistryId}, [this, waiting = std::exchange(refreshes_, {})](const auto& loaded) {
+    on_read(loaded);
+    const Status outcome = reads_.succeeded == reads_.begun ? Status() : failure_;
+    for (const Done& done : waiting) done(outcome);
+    parts_.entities.table.unpause(runtime::Pause::no_store);
+  });
+}
+
+void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
+  Result<Registry> read = loaded ? decode_registry(loaded->at(0)) : loaded.error();
+  if (read) {
+    reads_.succeeded = reads_.begun;
+    revision_ = loaded->at(0).revision;
+    owes_sweeps_ |= std::exchange(served_unread_, false) && *read != registry_;
+    adopt(std::move(*read));
+    if (has_news_ || !edits_.empty()) return write();
+    failure_ = {};
+    return;
+  }
+  reads_.failed = reads_.begun;
+  reads_.demanded = reads_.begun + 1;
+  if (loaded && failure_.code() != read.error().code())
+    parts_.context.listener->log(LogLevel::error, "subscription.stalled",
+                                 "error=" + read.error().message());
+  end_changes(read.error());
+}
+
+void RegistryKeeper::adopt(Registry registry) {
+  if (registry != registry_) ++changes_;
+  registry_ = std::move(registry);
+  has_news_ = with_own_news(0) != registry_;
+  const bool is_used =
+      !declared_.empty() || !std::ranges::all_of(registry_.all(), &Subscription::removed);
+  next_poll_ = is_used ? parts_.context.now + kRegistryPoll : kNever;
+}
+
+void RegistryKeeper::write() {
+  struct Attempt {
+    Registry next;
+    std::vector<Change> changes;
+    bool outdated = false;
+  };
+  const auto attempt = std::make_shared<Attempt>();
+  auto make = [this, attempt](std::int64_t now_ms,
+                              std::uint64_t timeline) -> runtime::DocumentStore::Writes {
+    timelines_[parts_.link.database(0)->timeline().database] = timeline;
+    // What was read before a failover may be lost, although its revision is the same.
+    attempt->outdated = std::exchange(timeline_, timeline) != timeline;
+    if (attempt->outdated) return {};
+    attempt->next = with_own_news(now_ms);
+    for (Change& one : std::exchange(edits_, {})) {
+      const Status valid = one.edit(attempt->next);
+      valid ? attempt->changes.push_back(std::move(one)) : one.done(valid);
+    }
+    if (attempt->next == registry_) return {};
+    return {runtime::DocumentStore::replacement(kRegistryId, revision_, Registry::kFormat,
+                                                attempt->next.encode())};
+  };
+  store_.write(std::move(make), [this, attempt](const Status& outcome) {
+    parts_.entities.table.unpause(runtime::Pause::no_store);
+    if (!outcome || attempt->outdated) {
+      edits_.insert(edits_.begin(), attempt->changes.begin(), attempt->changes.end());
+      if (!outcome && outcome.code() != Errc::busy) return end_changes(outcome);
+      not_before_ = parts_.context.now + milliseconds(20);
+      return;
+    }
+    failure_ = {};
+    owes_sweeps_ = false;
+    adopt(attempt->next);
+    parts_.ask_members(
+        kSyncMethod, {}, [](const ReplyView& /*reply*/) {},
+        [attempt] {
+          for (const Change& one : attempt->changes) one.done({});
+        });
+  });
+}
+
+void RegistryKeeper::end_changes(const Status& outcome) {
+  failure_ = outcome;
+  not_before_ = parts_.context.now + runtime::StoreLink::kRetryDelay;
+  for (const Change& one : std::exchange(edits_, {})) one.done(outcome);
+}
+
+}  // namespace shardbus::subscription

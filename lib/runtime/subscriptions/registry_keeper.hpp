@@ -1,0 +1,81 @@
+// Keeps this node's copy of the registry in step with the store, and stores what its hosts declare.
+#pragma once
+
+#include "runtime/durable/document_store.hpp"
+#include "runtime/subscriptions/parts.hpp"
+
+namespace shardbus::subscription {
+
+// The method of `$node` that has a member read the registry; see Sweep.
+inline constexpr std::string_view kSyncMethod = "sync_subscriptions";
+
+// A cluster without subscriptions reads the registry only after new leases, and never writes it.
+class RegistryKeeper {
+ public:
+  using Done = std::function<void(const Status&)>;
+  // It runs again for each attempt, and changes nothing if it fails.
+  using Edit = std::function<Status(Registry&)>;
+
+  explicit RegistryKeeper(const Parts& parts);
+
+  [[nodiscard]] const Registry& registry() const { return registry_; }
+  // Counts the changes of the registry and of the declarations.
+  [[nodiscard]] std::uint64_t changes() const { return changes_; }
+  // That of the registry's database, as of this node's last attempt to write.
+  [[nodiscard]] std::uint64_t timeline() const { return timeline_; }
+  // By the latest running release that has the subscription; null if none runs.
+  [[nodiscard]] const SubscriptionSpec* declared(const Subscription& subscription) const;
+  // See SubscriptionPort.
+  bool may_serve(DurableShard& shard);
+  // `done` follows a read that begins after this call.
+  void refresh(Done done);
+  // `done` gets ok once that is stored, and the members that answer have read it.
+  void change(Edit edit, Done done);
+
+  void step();
+  [[nodiscard]] Time next_deadline() const;
+  [[nodiscard]] bool is_busy() const { return store_.busy() || has_work(); }
+
+ private:
+  using Key = std::pair<std::string, std::string>;  // receiver and source
+  struct Declared {
+    SubscriptionSpec spec;
+    Time since;
+    bool here = false;  // this node hosts the receiver, so it stores the declaration
+  };
+  struct Change {
+    Edit edit;
+    Done done;
+  };
+
+  [[nodiscard]] bool has_work() const;
+  void review_releases();
+  void review_databases();
+  [[nodiscard]] Registry with_own_news(std::int64_t now_ms) const;
+  void read();
+  void on_read(const runtime::DocumentStore::Loaded& loaded);
+  void adopt(Registry registry);
+  void write();
+  void end_changes(const Status& outcome);
+
+  const Parts& parts_;
+  runtime::DocumentStore store_;
+  Registry registry_;
+  std::uint64_t revision_ = 0, changes_ = 0;
+  std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read
+  std::map<Key, Declared> declared_;
+  std::map<std::uint64_t, std::uint64_t> timelines_;  // of this node's leases, by database
+  std::uint64_t seen_releases_ = 0, seen_grants_ = 0;
+  struct {
+    std::uint64_t demanded = 0, begun = 0, succeeded = 0, failed = 0;
+  } reads_;
+  std::vector<Done> refreshes_;
+  std::vector<Change> edits_;
+  bool has_news_ = false;       // see with_own_news
+  bool served_unread_ = false;  // a shard has done without a read
+  bool owes_sweeps_ = false;
+  Status failure_;  // of the last call
+  Time not_before_{}, next_poll_ = kNever;
+};
+
+}  // namespace shardbus::subscription

@@ -1,0 +1,143 @@
+#include "runtime/subscriptions/subscription_admin.hpp"
+
+#include "runtime/subscriptions/lag_survey.hpp"
+#include "runtime/subscriptions/sweep.hpp"
+#include "wire/fields.hpp"
+
+namespace shardbus::subscription {
+
+struct SubscriptionAdmin::Request {
+  static Result<Request> parse(std::string_view payload) {
+    Request request;
+    wire::Cursor in(payload);
+    if (payload.empty() || in.take_nil()) return request;
+    wire::read_map(in, [&](std::string_view key) {
+      if (in.take_nil()) return true;
+      if (key == "receiver" || key == "source") {
+        (key == "source" ? request.source : request.receiver) = in.text(wire::kTypeBytesMax);
+      } else if (key == "action") {
+        request.action = in.text(wire::kTypeBytesMax);
+      } else if (key == "id") {
+        request.id = in.bytes(wire::kEntityIdBytesMax);
+      } else if (key == "revision") {
+        request.revision = in.uint();
+      } else {
+        return false;
+      }
+      return true;
+    });
+    if (in.ok()) return request;
+    return Status(Errc::invalid_argument,
+                  "give a map with the types `receiver` and `source`, an `action`, and for one "
+                  "source its `id` and `revision`");
+  }
+  [[nodiscard]] Status unknown() const {
+    return {Errc::invalid_argument, "`" + receiver + "` has no subscription to `" + source +
+                                        "`; `shardbusctl subscriptions` lists them"};
+  }
+
+  std::string receiver, source, action, id;
+  std::uint64_t revision = 0;
+};
+
+void SubscriptionAdmin::on_call(std::string_view method, std::string_view payload,
+                                const ReplyAddress& to) {
+  constexpr std::size_t kCallersMax = 256;
+  const Result<Request> request = Request::parse(payload);
+  if (!request) return answer(to, request.error());
+  if (method == kSyncMethod) {
+    return keeper_.refresh([this, to, source = request->source](const Status& read) {
+      read ? Sweep::confirm_shards(parts_, source, to) : answer(to, read);
+    });
+  }
+  if (method == "change_subscription") {
+    const bool has_source = request->action == "skip" || request->action == "retry";
+    return has_source ? unpark(*request, to) : change(*request, to);
+  }
+  Listing& listing = method == "parked_sources" ? with_failures_ : plain_;
+  if (listing.callers.size() >= kCallersMax)
+    return answer(to, {Errc::busy, "too many calls wait for the lag; ask less often"});
+  listing.callers.push_back(to);
+  list(listing);
+}
+
+void SubscriptionAdmin::list(Listing& listing) {
+  if (listing.callers.empty() || std::exchange(listing.busy, true)) return;
+  const auto done = [this, &listing, callers = std::exchange(listing.callers, {})](
+                        const Result<std::string>& rows) {
+    listing.busy = false;
+    for (const ReplyAddress& to : callers)
+      rows ? parts_.entities.calls.answer(to, {Errc::ok, {}, *rows}) : answer(to, rows.error());
+    list(listing);
+  };
+  keeper_.refresh([this, &listing, done](const Status& read) {
+    read ? survey_lag(parts_, keeper_, keeper_.registry().all(), listing.lists_failures, done)
+         : done(read);
+  });
+}
+
+void SubscriptionAdmin::tick() {
+  constexpr Duration kSurveyPeriod = std::chrono::seconds(5);
+  constexpr int kRestPerWork = 20;
+  if (parts_.context.now < next_survey_) return;
+  std::vector<Subscription> own = keeper_.registry().all();
+  std::erase_if(own, [this](const Subscription& one) {
+    return !parts_.has_first_shard(parts_.has_source(one.source) ? one.source : one.receiver);
+  });
+  next_survey_ = kNever;
+  survey_lag(parts_, keeper_, std::move(own), false,
+             [=, this, began = parts_.context.now](const Result<std::string>& rows) {
+               if (rows) recent_lag_ = *rows;
+               const Duration rest = (parts_.context.now - began) * (rows ? kRestPerWork : 1);
+               next_survey_ = parts_.context.now + std::max(kSurveyPeriod, rest);
+             });
+}
+
+void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
+  auto edit = [this, request](Registry& registry) -> Status {
+    Subscription* const one = registry.find_live(request.receiver, request.source);
+    const std::string& action = request.action;
+    if (one == nullptr) return request.unknown();
+    if (!request.id.empty())
+      return {Errc::invalid_argument, "only `retry` and `skip` take an `id`; leave it out"};
+    if (action == "pause" || action == "resume") {
+      one->paused = action == "pause";
+    } else if (action == "replay" || action == "recheck") {
+      if (action == "replay") ++one->generation;
+      one->begin_sweep();
+    } else if (action != "remove") {
+      return {Errc::invalid_argument,
+              "`" + action +
+                  "` is no action; use pause, resume, replay, recheck, remove, retry or skip"};
+    } else if (keeper_.declared(*one) != nullptr) {
+      return {Errc::invalid_argument, "a running release of " + one->receiver +
+                                          " declares it; deploy one without it first, or pause it"};
+    } else {
+      one->removed = true;
+    }
+    return {};
+  };
+  keeper_.change(std::move(edit), [this, to](const Status& outcome) { answer(to, outcome); });
+}
+
+void SubscriptionAdmin::unpark(const Request& request, const ReplyAddress& to) {
+  if (request.id.empty()) return answer(to, {Errc::invalid_argument, "give the `id` of a source"});
+  keeper_.refresh([this, request, to](const Status& read) {
+    const Subscription* const one = keeper_.registry().find(request.receiver, request.source);
+    if (!read || one == nullptr || one->removed) return answer(to, read ? request.unknown() : read);
+    const Delivery command{request.action == "skip" ? Delivery::Kind::skip : Delivery::Kind::retry,
+                           request.receiver,
+                           {},
+                           {{.revision = request.revision}}};
+    parts_.ask({request.source, request.id, kControlMethod, {}, command.headers()},
+               kDefaultAskTimeout,
+               [this, to](const ReplyView& reply) { answer(to, reply.status()); });
+  });
+}
+
+void SubscriptionAdmin::answer(const ReplyAddress& to, const Status& outcome) {
+  parts_.entities.calls.answer(
+      to, outcome ? ReplyView{Errc::ok, {}, pack_nothing()} : ReplyView::of(outcome));
+}
+
+}  // namespace shardbus::subscription

@@ -1,0 +1,39 @@
+// The methods of `$node` for subscriptions (SUBSCRIPTIONS.md), and the figures for the metrics.
+#pragma once
+
+#include "runtime/subscriptions/registry_keeper.hpp"
+
+namespace shardbus::subscription {
+
+// Every call gets one answer. Callers that wait together for the lag share a survey.
+class SubscriptionAdmin {
+ public:
+  SubscriptionAdmin(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
+
+  void on_call(std::string_view method, std::string_view payload, const ReplyAddress& to);
+  // Renews `recent_lag` if that is due.
+  void tick();
+  // Like the answer to `subscriptions`, for those that this node reports.
+  [[nodiscard]] const std::string& recent_lag() const { return recent_lag_; }
+
+ private:
+  struct Request;
+  struct Listing {
+    bool lists_failures = false;
+    bool busy = false;
+    std::vector<ReplyAddress> callers{};  // of the next survey
+  };
+
+  void list(Listing& listing);
+  void change(const Request& request, const ReplyAddress& to);
+  void unpark(const Request& request, const ReplyAddress& to);
+  void answer(const ReplyAddress& to, const Status& outcome);
+
+  const Parts& parts_;
+  RegistryKeeper& keeper_;
+  Listing plain_, with_failures_{true};
+  std::string recent_lag_ = "\x90";
+  Time next_survey_{};
+};
+
+}  // namespace shardbus::subscription

@@ -1,0 +1,41 @@
+// The queries of JournalReader and BacklogReader. Errors are thrown as ResultError.
+#pragma once
+
+#include "store/sqlite/tables.hpp"
+
+namespace shardbus::store::sqlite {
+
+inline JournalSlice read_journal_slice(Connection& db, std::int64_t type,
+                                       const JournalRange& range) {
+  Rows entity = db.query(
+      "SELECT revision, typeof(state) <> 'null' FROM entities LEFT JOIN states USING (entity) "
+      "WHERE type = ? AND id = ?",
+      {type, range.entity.id});
+  if (!entity.next()) return {};
+  JournalSlice slice{entity.u64(0), entity.u64(1) != 0};
+  Rows rows =
+      db.query(range.backwards
+                   ? "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
+                     "WHERE type = ? AND id = ? AND revision BETWEEN ? AND ? ORDER BY revision DESC"
+                   : "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
+                     "WHERE type = ? AND id = ? AND revision BETWEEN ? AND ? ORDER BY revision",
+               {type, range.entity.id, range.lowest, range.highest});
+  for (std::size_t bytes = 0; range.takes_more(slice.events.size(), bytes) && rows.next();) {
+    add_event(rows, slice);
+    bytes += slice.events.back().data.size();
+  }
+  return slice;
+}
+
+inline std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
+                                                 const BacklogQuery& query) {
+  static constexpr const char* kSql = R"(
+    SELECT due_ms, id, payload, (SELECT revision FROM entities WHERE type = ?1 AND id = r.id)
+    FROM reminders r INDEXED BY reminders_by_time
+    WHERE type = ?1 AND due_ms BETWEEN ?2 AND ?4 AND (due_ms > ?2 OR id >= ?3)
+    ORDER BY due_ms, id LIMIT ?5)";
+  return read_backlog_rows(
+      db.query(kSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
+}
+
+}  // namespace shardbus::store::sqlite
