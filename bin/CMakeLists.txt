@@ -13,7 +13,8 @@ endfunction()
 # First, because it takes longest to compile and Ninja follows this order.
 add_executable(shardbusctl shardbusctl.cpp ctl/commands.cpp ctl/coordinator.cpp ctl/operate.cpp
                ctl/partitions.cpp ctl/shard_argument.cpp ctl/store/query.cpp ctl/store/reindex.cpp
-               ctl/store/follow.cpp ctl/store/queues.cpp ctl/store/stored_ids.cpp ctl/watch.cpp
+               ctl/store/follow.cpp ctl/store/queues.cpp ctl/store/stored_ids.cpp
+               ctl/store/subscriptions.cpp ctl/watch.cpp
                ctl/move_watch.cpp ctl/traffic.cpp ctl/key_files.cpp ctl/keygen.cpp
                ctl/command_groups.cpp ctl/status.cpp ctl/workers/command.cpp ctl/bench/curve.cpp
                ctl/inspect.cpp ctl/session.cpp ctl/bench/io.cpp ctl/bench/io_python.cpp

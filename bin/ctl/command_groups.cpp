@@ -19,7 +19,7 @@ void group_commands(CLI::App& app) {
   group("for hot keys", {"hot", "spread", "split", "merge", "isolate", "partitions", "keys"});
   group("to take nodes out of service", {"down", "cordon", "uncordon", "drain", "confirm"});
   group("for stored data",
-        {"store", "state", "query", "reindex", "queues", "dead-letters", "purge"});
+        {"store", "state", "query", "reindex", "queues", "subscriptions", "dead-letters", "purge"});
   group("to set up and measure", {"keygen", "bench"});
 }
 

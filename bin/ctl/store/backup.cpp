@@ -68,7 +68,7 @@ shardbus::BackupProgress watch_backup(const Globals& globals) {
 Json inventory_json(const BackupInfo& info, bool each_shard) {
   Json rows = Json::array();
   for (const ShardInventory& shard : info.shards) {
-    if (shard.type == kReleasesType) continue;
+    if (is_cluster_record(shard.type)) continue;
     const Json type = id_json(shard.type);
     if (each_shard || rows.empty() || rows.back()["type"] != type) rows.push_back({{"type", type}});
     Json& row = rows.back();

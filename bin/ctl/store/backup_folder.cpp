@@ -51,7 +51,7 @@ CatalogueEntry catalogue_entry(const std::string& file, const shardbus::BackupIn
                        0,
                        info.damaged};
   for (const shardbus::ShardInventory& shard : info.shards) {
-    if (shard.type != kReleasesType) entry.entities += shard.entities;
+    if (!is_cluster_record(shard.type)) entry.entities += shard.entities;
   }
   return entry;
 }

@@ -14,6 +14,7 @@
 #include "ctl/store/reader.hpp"
 #include "ctl/store/render.hpp"
 #include "ctl/store/repair.hpp"
+#include "ctl/store/subscriptions.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -119,6 +120,7 @@ void add_store_commands(CLI::App& app, const Globals& globals) {
   state.callback([&globals, given] { show_state(globals, *given); });
 
   add_queues(app, globals);
+  add_subscriptions(app, globals);
   add_dead_letters(app, globals);
 }
 

@@ -1,0 +1,160 @@
+#include "ctl/store/subscriptions.hpp"
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+#include <shardbus/codec.hpp>
+#include <thread>
+
+#include "ctl/confirmation.hpp"
+#include "ctl/id_text.hpp"
+#include "ctl/operate.hpp"
+#include "ctl/render.hpp"
+
+namespace shardbusctl {
+namespace {
+
+struct SubscriptionArguments {
+  [[nodiscard]] std::string name() const {
+    return "the subscription of " + receiver + " to " + source;
+  }
+
+  std::string receiver, source, id;
+  std::uint64_t revision = 0;
+  bool yes = false;
+};
+
+struct SubscriptionAction {
+  std::string_view name;
+  const char* help;
+  const char* done;
+  const char* risk = nullptr;  // it needs a confirmation
+};
+
+constexpr std::array<SubscriptionAction, 7> kSubscriptionActions{{
+    {"pause", "Stop delivering. The events are kept.", "paused"},
+    {"resume", "Deliver again after a pause.", "resumed"},
+    {"retry", "Try a parked source again now.", "retrying the source in"},
+    {"skip", "Give up the event at which a source is parked.", "skipping the event in"},
+    {"replay", "Deliver all retained events again.", "replaying",
+     "the receivers keep their states, and apply every retained event again"},
+    {"recheck", "Have each source ask its receiver what it lacks.", "rechecking"},
+    {"remove", "End a subscription that no running release declares.", "removed",
+     "its undelivered events may then be trimmed"},
+}};
+
+std::string bytes_of_id(const Json& id) {
+  return shardbus::unpack<std::string>(json_to_msgpack(id.dump()).value()).value();
+}
+
+// Only an administrator may see the ids and errors of parked sources.
+Json subscriptions_of(Session& session) {
+  Json rows = session.ask_node("", "subscriptions", nullptr);
+  if (std::ranges::all_of(rows, [](const Json& row) { return row.at("parked") == 0; })) return rows;
+  const shardbus::Result<Json> detailed =
+      session.try_ask({kNodeType, "", "parked_sources", kNilPayload}, session.globals().timeout);
+  if (!detailed && detailed.error().code() != shardbus::Errc::not_authorised)
+    fail(detailed.error());
+  if (detailed) rows = *detailed;
+  for (Json& row : rows) {
+    for (Json& failure : row.at("failures")) failure["id"] = id_json(bytes_of_id(failure.at("id")));
+  }
+  return rows;
+}
+
+std::string render_parked(const Json& row, const Json& failure) {
+  const std::string revision = failure.at("revision").dump();
+  const std::string source = shell_word(row.at("source").get<std::string>()) + " " +
+                             shell_word(bytes_of_id(failure.at("id")));
+  return "\n" + source + " is parked at revision " + revision + " (attempt " +
+         failure.at("attempts").dump() + "): " + printable(failure.at("error").get<std::string>()) +
+         "\n  to give that event up: shardbusctl subscriptions skip " +
+         shell_word(row.at("receiver").get<std::string>()) + " " + source + " " + revision + "\n";
+}
+
+std::string render_subscriptions(const Json& all) {
+  if (all.at("subscriptions").empty()) return "no subscriptions\n";
+  Json table = Json::array();
+  std::string parked;
+  for (const Json& row : all.at("subscriptions")) {
+    Json& shown = table.emplace_back();
+    for (const char* key : {"receiver", "source", "method", "state"}) shown[key] = row.at(key);
+    for (const char* key : {"sources", "events", "parked"})
+      shown[key] = row.at(key).dump() + (row.at("more") == true ? "+" : "");
+    shown["lag"] = std::to_string(row.at("lag_ms").get<std::uint64_t>() / 1000) + "s";
+    for (const Json& failure : row.at("failures")) parked += render_parked(row, failure);
+  }
+  return render_records(table) + parked;
+}
+
+void change_subscription(const Globals& globals, const SubscriptionAction& action,
+                         const SubscriptionArguments& given) {
+  if (action.risk != nullptr && !given.yes) {
+    const std::string warning =
+        "if you " + std::string(action.name) + " " + given.name() + ", " + action.risk;
+    if (!can_confirm(globals)) fail(Exit::usage, warning + "; add --yes to do that");
+    if (!confirms(warning + ". Go on?")) fail(Exit::not_met, "nothing was changed");
+  }
+  Json request{{"receiver", id_json(given.receiver)},
+               {"source", id_json(given.source)},
+               {"action", action.name}};
+  if (!given.id.empty()) request["id"] = id_json(given.id);
+  if (given.revision != 0) request["revision"] = given.revision;
+  Session(globals).ask_node("", "change_subscription", request);
+  print(globals, request, [&](const Json&) { return action.done + (" " + given.name()) + "\n"; });
+}
+
+// Writers may never pause, so it is enough that the oldest waiting event is newer than the command.
+void await_subscription(const Globals& globals, const SubscriptionArguments& given) {
+  const auto began = std::chrono::steady_clock::now();
+  const auto waited = [began] { return std::chrono::steady_clock::now() - began; };
+  Session session(globals);
+  std::string why = "it does not exist";
+  for (; waited() < globals.timeout; std::this_thread::sleep_for(milliseconds(200))) {
+    const auto age = waited();
+    for (const Json& row : session.ask_node("", "subscriptions", nullptr)) {
+      if (row.at("receiver") != given.receiver || row.at("source") != given.source) continue;
+      if (row.at("state") == "running" && row.at("parked") == 0 &&
+          (row.at("sources") == 0 || milliseconds(row.at("lag_ms").get<std::int64_t>()) < age))
+        return print(globals, row, [](const Json&) { return "caught up\n"; });
+      why = "it is " + cell(row.at("state")) + ", with " + row.at("events").dump() +
+            " waiting events and " + row.at("parked").dump() + " parked sources";
+    }
+  }
+  fail(Exit::not_met, given.name() + " has not caught up: " + why +
+                          "; see `shardbusctl subscriptions`, or raise --timeout");
+}
+
+CLI::App& add_for_subscription(CLI::App& parent, std::string_view name, const char* help,
+                               SubscriptionArguments& given) {
+  CLI::App& command = add_command(parent, std::string(name), help);
+  command.add_option("receiver", given.receiver, "The type that subscribes.")->required();
+  command.add_option("source", given.source, "The type whose events it gets.")->required();
+  return command;
+}
+
+}  // namespace
+
+void add_subscriptions(CLI::App& app, const Globals& globals) {
+  const auto given = std::make_shared<SubscriptionArguments>();
+  CLI::App& parent =
+      add_command(app, "subscriptions", "The lag of each subscription, and its parked sources.");
+  parent.require_subcommand(0, 1);
+  parent.callback([&globals, &parent] {
+    if (!parent.get_subcommands().empty()) return;
+    Session session(globals);
+    print(globals, {{"subscriptions", subscriptions_of(session)}}, render_subscriptions);
+  });
+  add_for_subscription(parent, "wait", "Wait, up to --timeout, until it has caught up.", *given)
+      .callback([&globals, given] { await_subscription(globals, *given); });
+  for (const SubscriptionAction& action : kSubscriptionActions) {
+    CLI::App& command = add_for_subscription(parent, action.name, action.help, *given);
+    if (action.name == "retry" || action.name == "skip")
+      command.add_option("id", given->id, "The parked source.")->required();
+    if (action.name == "skip")
+      command.add_option("revision", given->revision, "The event, as listed.")->required();
+    if (action.risk != nullptr) command.add_flag("--yes", given->yes, "Do not ask first.");
+    command.callback([&globals, &action, given] { change_subscription(globals, action, *given); });
+  }
+}
+
+}  // namespace shardbusctl
