@@ -7,6 +7,13 @@
 #include "wire/slot_id.hpp"
 
 namespace shardbus::sim {
+namespace {
+
+bool is_of_bank(const store::Fence& fence) {
+  return !fence.type.starts_with('$') && fence.type != kDiary && fence.type != kMirror;
+}
+
+}  // namespace
 
 Bank::Bank(World& world, bool calls, bool versions, bool watched)
     : world_(world),
@@ -28,7 +35,8 @@ Bank::Bank(World& world, bool calls, bool versions, bool watched)
   }
   world.replace_workload(std::move(local));
   world.database().observe([this](const store::Fence& fence, const store::EntityWrite& write) {
-    if (!fence.type.starts_with('$')) branch_.books.landed(write);
+    if (subscribers_) subscribers_->audit().landed(fence.type, write);
+    if (is_of_bank(fence)) branch_.books.landed(write);
     if (fence.type == wire::kEnqueue) stored_.landed(write);
   });
   call_later();
@@ -59,7 +67,7 @@ void Bank::add_canary_soon() {
 void Bank::start_refusals() {
   branch_.refusals = true;
   world_.database().refuse_if([this](const store::Fence& fence, const store::EntityWrite& write) {
-    if (fence.type.starts_with('$') || !branch_.books.refuses(write)) return false;
+    if (!is_of_bank(fence) || !branch_.books.refuses(write)) return false;
     refused_.insert(Books::account_of(write.id));
     return true;
   });
@@ -75,10 +83,12 @@ void Bank::plan_failovers(Duration until) {
     world_.after(at, [this, lag] {
       world_.after(lag,
                    [this, data = world_.database().data().detach_standby(),
-                    books = branch_.books.detach_standby(), stored = stored_.detach_standby()] {
+                    books = branch_.books.detach_standby(), stored = stored_.detach_standby(),
+                    mirrored = subscribers_ ? subscribers_->audit().detach_standby() : nullptr] {
                      data();
                      books();
                      stored();
+                     if (mirrored) mirrored();
                      old_leases_end_ = world_.now() + world_.config().data.store.lease_time;
                      for (auto& [key, attempt] : open_) {
                        attempt.floor = 0;
@@ -354,6 +364,8 @@ std::string Bank::unfinished() const {
   if (std::string why = stored_.unfinished(); !why.empty()) return why;
   if (std::string why = watchers_ ? watchers_->behind() : ""; !why.empty()) return why;
   if (std::string why = followers_ ? followers_->behind() : ""; !why.empty()) return why;
+  if (std::string why = subscribers_ ? subscribers_->audit().unfinished() : ""; !why.empty())
+    return why;
   if (std::string why = undrained_store(); !why.empty()) return why;
   for (int i = 0; i < world_.machines(); ++i) {
     const Node& node = world_.node(i);
@@ -372,7 +384,7 @@ std::string Bank::unfinished() const {
 
 std::string Bank::undrained_store() const {
   for (const auto& [name, type] : world_.database().data().types()) {
-    if (!type.scheduled.empty()) {
+    if (!type.scheduled.empty() && name != kMirror) {  // whose rows are its cursors
       return *type.scheduled.begin() + " still has a stored outbox message or reminder";
     }
     // An owner reads the ids once, so it misses those that the other side of a split adds later.

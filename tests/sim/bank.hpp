@@ -8,6 +8,7 @@
 #include "sim/account.hpp"
 #include "sim/followers.hpp"
 #include "sim/stored_tells.hpp"
+#include "sim/subscribers.hpp"
 #include "sim/watchers.hpp"
 #include "sim/world.hpp"
 
@@ -28,6 +29,7 @@ class Bank {
   // Some requests, and all poison tells, make changes that the database refuses.
   void start_refusals();
   void start_following() { followers_.emplace(world_, branch_, accounts_); }
+  void start_subscribing() { subscribers_.emplace(world_, branch_); }
   void use_slot_ids() { attempted_slots_.emplace(); }
   // Every few seconds, a standby falls behind and is then promoted.
   void plan_failovers(Duration until);
@@ -80,6 +82,7 @@ class Bank {
   int floods_left_ = 0;
   std::optional<Watchers> watchers_;
   std::optional<EventFollowers> followers_;
+  std::optional<Subscribers> subscribers_;
   std::map<std::uint64_t, Attempt> open_;
   std::vector<Attempt> retries_;
   std::uint64_t attempts_ = 0;

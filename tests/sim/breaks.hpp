@@ -8,15 +8,21 @@
 namespace shardbus::sim {
 
 struct Breaks {
+  [[nodiscard]] bool concerns_subscriptions() const {
+    return cursor_unstored || mark_unstored || sweep_skipped || trim_unspared;
+  }
+
   bool answer_unchecked = false;
   bool ask_forgotten = false;
   bool command_forged = false;
+  bool cursor_unstored = false;
   bool epoch_unchecked = false;
   bool handled_twice = false;
   bool history_unchecked = false;
   bool lease_ignored = false;
   bool limit_lowered = false;
   bool lower_term_repeated = false;
+  bool mark_unstored = false;
   bool operation_renamed = false;
   bool order_swapped = false;
   bool outcome_denied = false;
@@ -26,9 +32,11 @@ struct Breaks {
   bool reply_repeated = false;
   bool stale_output = false;
   bool state_lost = false;
+  bool sweep_skipped = false;
   bool tell_lost = false;
   bool timeline_unnamed = false;
   bool timer_lost = false;
+  bool trim_unspared = false;
   bool wake_lost = false;
 };
 

@@ -75,6 +75,10 @@ class Database::Audited final : public store::MemoryDatabase {
     return outcomes;
   }
 
+  store::ScanPage scan(const store::Scan& range) override {
+    return owner_.config_.breaks.sweep_skipped ? store::ScanPage() : MemoryDatabase::scan(range);
+  }
+
  private:
   struct Grant {
     std::uint64_t epoch = 0;
@@ -101,8 +105,22 @@ class Database::Audited final : public store::MemoryDatabase {
                           " committed under a stale epoch: " + text_of(fence) + ", but " +
                           to_text(NodeKey{grant.holder}) + " has " + std::to_string(grant.epoch));
     }
-    MemoryDatabase::apply(fence, write);
+    if (owner_.config_.breaks.concerns_subscriptions()) {
+      MemoryDatabase::apply(fence, with_breaks(write));
+    } else {
+      MemoryDatabase::apply(fence, write);
+    }
     if (owner_.observer_) owner_.observer_(fence, write);
+  }
+
+  [[nodiscard]] store::EntityWrite with_breaks(store::EntityWrite write) const {
+    const Breaks& breaks = owner_.config_.breaks;
+    std::erase_if(write.reminders, [&breaks](const store::Reminder& row) {
+      return (breaks.cursor_unstored && row.method == "$cursor") ||
+             (breaks.mark_unstored && row.method == "$backlog");
+    });
+    if (breaks.trim_unspared && write.state) write.remove_events_to = write.state->revision;
+    return write;
   }
 
   static std::string text_of(const store::Fence& fence) {

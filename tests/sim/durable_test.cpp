@@ -99,6 +99,14 @@ TEST(DurableSeeds, CatchAMessageWithoutItsTimeline) {
               testing::ContainsRegex("credits a debit that was lost|a credit is not applied"));
 }
 
+TEST(DurableSeeds, CatchEachBrokenRuleOfSubscriptions) {
+  for (const char* rule : {"cursor-unstored", "mark-unstored", "sweep-skipped", "trim-unspared"}) {
+    EXPECT_THAT(run_seeds(durable_seeds(50, rule), {}).broken,
+                testing::ContainsRegex("the mirror (got|lacks) revision"))
+        << rule;
+  }
+}
+
 class LostDatabase : public testing::TestWithParam<StoreWeather::Outage> {
  protected:
   static WorldConfig config() {

@@ -77,6 +77,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.rollbacks) command += " --rollbacks";
   if (options.overload) command += " --overload";
   if (options.quiescent) command += " --quiescent";
+  if (options.subscriptions) command += " --subscriptions";
   if (options.followers) command += " --followers";
   if (options.worker_slots) command += " --worker-slots";
   if (options.watches) command += " --watches";
@@ -310,6 +311,8 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--overload", run.scenario.overload, "Rush hours, and workers with few slots.");
   app.add_flag("--quiescent", run.scenario.quiescent,
                "the nodes replace digests with heartbeats, as those of a large cluster do");
+  app.add_flag("--subscriptions", run.scenario.subscriptions,
+               "as --durable, with a late and failing subscriber");
   app.add_flag("--followers", run.scenario.followers, "as --durable, with followers of events");
   app.add_flag("--worker-slots", run.scenario.worker_slots,
                "Workers with few slots, and no rush hours.");

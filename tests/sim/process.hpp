@@ -75,7 +75,9 @@ class Notes final : public runtime::DataListener {
   void on_traffic(NodeKey from) override { traffic.insert(from); }
   void on_link_lost(NodeKey node) override { lost.push_back(node); }
   void on_hosted_types(std::vector<HostedType> types) override { hosted = std::move(types); }
-  void on_admin(runtime::AdminCall) override {}
+  void on_admin(runtime::AdminCall call) override {
+    if (call.method.find("subscription") != std::string::npos) admin.push_back(std::move(call));
+  }
   void on_busy(const BusyReport& report) override { busy = report; }
   void log(LogLevel, std::string_view event, std::string text) override { log_(event, text); }
   // A machine that wakes up judges its pause before any frame is read (World::wake_up), so this
@@ -84,7 +86,8 @@ class Notes final : public runtime::DataListener {
 
   // Traffic alone does not wake the control loop.
   [[nodiscard]] bool wake() const {
-    return !messages.empty() || !lost.empty() || hosted.has_value() || busy.has_value();
+    return !messages.empty() || !lost.empty() || hosted.has_value() || busy.has_value() ||
+           !admin.empty();
   }
 
   std::vector<std::pair<NodeKey, ControlMessage>> messages;
@@ -92,6 +95,7 @@ class Notes final : public runtime::DataListener {
   std::vector<NodeKey> lost;
   std::optional<std::vector<HostedType>> hosted;
   std::optional<BusyReport> busy;
+  std::vector<runtime::AdminCall> admin;  // no other method is simulated
 
  private:
   Log log_;

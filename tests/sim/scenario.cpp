@@ -61,6 +61,7 @@ class Scenario {
     if (options_.refusals) bank_->start_refusals();
     if (options_.releases) bank_->start_releases();
     if (options_.followers) bank_->start_following();
+    if (options_.subscriptions) bank_->start_subscribing();
     if (options_.slot_ids) bank_->use_slot_ids();
   }
 
@@ -102,10 +103,11 @@ class Scenario {
     options_.workers = options_.workers || options_.versions || config.breaks.stale_output;
     options_.rollbacks =
         options_.rollbacks || config.breaks.history_unchecked || config.breaks.timeline_unnamed;
-    config.durable = options_.durable || options_.rollbacks || options_.watches ||
-                     options_.followers || options_.enqueue || options_.refusals ||
-                     options_.slot_ids || options_.workers || config.breaks.epoch_unchecked ||
-                     config.breaks.reply_before_commit;
+    options_.subscriptions = options_.subscriptions || config.breaks.concerns_subscriptions();
+    config.durable = options_.durable || options_.subscriptions || options_.rollbacks ||
+                     options_.watches || options_.followers || options_.enqueue ||
+                     options_.refusals || options_.slot_ids || options_.workers ||
+                     config.breaks.epoch_unchecked || config.breaks.reply_before_commit;
     const auto drawn = static_cast<int>(random_.between(3, config.durable ? 5 : 7));
     config.machines = options_.machines != 0 ? options_.machines : drawn;
     const auto shards = static_cast<std::uint32_t>(random_.between(1, config.durable ? 8 : 24));
@@ -192,7 +194,8 @@ class Scenario {
     for (HostedType& type : types_) {
       type.placement.strict = type.placement.strict && !config.lossless && random.chance(0.4);
       type.placement.persistence = random.chance(0.5) ? Persistence::state : Persistence::events;
-      if (options_.followers) type.placement.persistence = Persistence::events;
+      if (options_.followers || options_.subscriptions)
+        type.placement.persistence = Persistence::events;
       type.placement.store = Database::kIdentity;
     }
     runtime::DataConfig& data = config.data;

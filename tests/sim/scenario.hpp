@@ -30,6 +30,7 @@ struct ScenarioOptions {
   bool overload = false;
   bool worker_slots = false;
   bool followers = false;
+  bool subscriptions = false;
   bool quiescent = false;
   bool watches = false;    // the bank, with watchers
   bool enqueue = false;    // the bank, with stored tells

@@ -252,7 +252,10 @@ TEST_P(Breaks, AreNoticed) {
 
 std::vector<std::string> break_names() {
   std::vector<std::string> names;
-  for (const Break& known : all_breaks()) names.emplace_back(known.name);
+  for (const Break& known : all_breaks()) {
+    // DurableSeeds.CatchEachBrokenRuleOfSubscriptions also checks how those are noticed.
+    if (!breaks_named(known.name).concerns_subscriptions()) names.emplace_back(known.name);
+  }
   return names;
 }
 

@@ -55,6 +55,8 @@ class World : private WireEvents {
   PeerContext next_worker() { return peer_context("worker" + std::to_string(workers_.size())); }
   // Nodes host these instead of the counters, and only `call_from` sends.
   void replace_workload(std::vector<EntityType> types);
+  // After that, at any time. The `hosts` fault leaves it alone.
+  void add_entity_type(const EntityType& type);
   // In a pass of one node or client, unless that cannot send now.
   void call_from(std::uint64_t pick, const std::function<void(CancellingCaller&)>& what);
 

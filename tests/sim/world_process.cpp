@@ -7,7 +7,6 @@
 #include "sim/local_counter.hpp"
 #include "sim/node_port.hpp"
 #include "sim/world.hpp"
-#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -23,11 +22,11 @@ constexpr Duration kStandsStill = 300ms;
 // As ControlLoop: half of the pause that costs a node its place.
 const Duration kUnjudgedMax = failure::Config{}.pause_limit / 2;
 
-std::vector<HostedType> announced(const Node& node) {
+std::vector<HostedType> announced(const Node& node, const WorldConfig& config) {
   std::vector<HostedType> types = node.hosts;
   std::erase_if(types, [](const HostedType& type) { return type.attached; });
   for (const HostedType& type : node.offered) {
-    if (type.attached || type.name == wire::kEnqueue) types.push_back(type);
+    if (type.attached || find_hosted(config.types, type.name) == nullptr) types.push_back(type);
     const auto same = std::ranges::find(types, type.name, &HostedType::name);
     if (same != types.end()) same->contact = type.contact;
   }
@@ -54,7 +53,7 @@ void World::launch(Node& node, std::uint64_t incarnation, bool bootstrap) {
   control.autopilot = config_.autopilot;
   if (config_.invented_load) control.autopilot_patience = Duration{};
   node.offered.clear();
-  control.hosts = announced(node);
+  control.hosts = announced(node, config_);
   control.break_repeat_lower_term = config_.breaks.lower_term_repeated;
   control.break_answer_unchecked = config_.breaks.answer_unchecked;
   control.stable_after = config_.stable_after;
@@ -122,6 +121,14 @@ ProcessOptions World::process_options(Node& node) {
 void World::replace_workload(std::vector<EntityType> types) {
   entity_types_ = std::move(types);
   workload_.disable();
+}
+
+void World::add_entity_type(const EntityType& type) {
+  entity_types_.value().push_back(type);
+  for (Node& node : nodes_) {
+    // A process that is renewed in the meantime hosts it already.
+    if (node.running()) act(node, Side::data, [&node, type] { (void)node.data().host(type); });
+  }
 }
 
 void World::host_entities(Node& node) {
@@ -327,6 +334,12 @@ void World::hand_over(Node& node) {
   for (const NodeKey lost : std::exchange(notes.lost, {})) {
     node.driver->on_link_lost(here(node), lost);
   }
+  for (const runtime::AdminCall& call : std::exchange(notes.admin, {})) {
+    node.process->pass(here(node), [&] {
+      runtime::answer_subscription_method(node.data(), call.method, call.payload,
+                                          {call.asker.value, call.slot});
+    });
+  }
   if (auto busy = std::exchange(notes.busy, std::nullopt)) {
     if (config_.invented_load) busy = invent_load(*this, node);
     node.control().on_busy(here(node), std::move(*busy));
@@ -335,12 +348,12 @@ void World::hand_over(Node& node) {
     // In-process types are announced as the `hosts` fault says.
 
     node.offered = std::move(*hosted);
-    if (announced(node) != node.driver->hosts()) announce(node);
+    if (announced(node, config_) != node.driver->hosts()) announce(node);
   }
 }
 
 void World::announce(Node& node) {
-  node.driver->on_hosted_types(here(node), announced(node));
+  node.driver->on_hosted_types(here(node), announced(node, config_));
 }
 
 void World::step_exit(Node& node) {
