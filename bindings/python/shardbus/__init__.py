@@ -26,10 +26,11 @@ from .error_table import ALL as _ALL_ERRORS
 from .errors import Refusal, ShardbusError, error_from_code
 from .client.events import AsyncEventSubscription, EventSubscription
 from .hotkeys.flights import ReadCacheStats
-from .client.follower import AsyncFollower, CommittedEvent, Follower
+from .client.follower import AsyncFollower, Follower
+from .committed_event import CommittedEvent
 from .hashing import shard_of
 from .marks import (batch, cancellable, on_activate, on_deactivate, on_dead_letter, read_only,
-                    redelivery, reentrant)
+                    redelivery, reentrant, subscribes)
 from .worker.message_identity import CallingEntity
 from .worker.placement import RebalancePolicy
 from .printable import escape_record as _escape_record
@@ -39,6 +40,7 @@ from .client.retry import RetryPolicy
 from .hotkeys.split_key import CommutativeKey, PartialWrite, ReplicatedKey
 from .worker.stop_report import StopReport, UncleanStop
 from .stored_messages import DeadLetter, Redelivery
+from .subscriptions import SubscribedEvent, SubscriptionNotice
 from .session.tell_ledger import Undelivered
 from .tracing import trace_context
 from .values.variants import variant
@@ -67,5 +69,6 @@ __all__ = [
     "DeadLetter", "Redelivery", "StopReport", "UncleanStop", "on_dead_letter", "redelivery",
     "AsyncWatch", "Results", "Row", "Watch", "define",
     "AsyncFollower", "CommittedEvent", "Follower",
+    "SubscribedEvent", "SubscriptionNotice", "subscribes",
     *(kind.__name__ for kind in _ALL_ERRORS),
 ]

@@ -6,11 +6,12 @@ import contextlib
 import functools
 import inspect
 from collections.abc import Callable
-from typing import Any, NamedTuple, TypeVar, overload
+from typing import Any, Literal, NamedTuple, TypeVar, overload
 
 from . import checks
 from .error_table import InvalidArgument
 from .stored_messages import Redelivery, encode_policy
+from .subscriptions import Subscription, declare
 from .values import hints
 
 DEFAULT_BATCH = 200
@@ -28,6 +29,7 @@ class Marks(NamedTuple):
     cancellable: bool = False
     redelivery: Redelivery | None = None
     on_dead_letter: bool = False
+    subscribes: tuple[Subscription, ...] = ()
 
     @property
     def decorators(self) -> list[str]:
@@ -112,11 +114,31 @@ def on_dead_letter(method: _Method) -> _Method:
     return _mark(method, "on_dead_letter", True)
 
 
+def subscribes(source: str | type, *, after: Literal[0, "oldest", "now"] = 0, to: str | None = None,
+               buckets: int | None = None,
+               on_notice: str | Callable[..., Any] | None = None) -> Callable[[_Method], _Method]:
+    """Passes the handler a SubscribedEvent for each event of the type `source`, once and in order.
+
+    The receiver has the source's id, or the id `to`, or one of the ids "0" to `buckets` - 1.
+    `on_notice` names a method that takes a SubscriptionNotice. If either handler raises, that
+    source's later events wait until a retry succeeds.
+    """
+    subscription = declare(source, after, to, buckets, on_notice)
+
+    def mark(method: _Method) -> _Method:
+        old = _marks_of(method, getattr(method, "__name__", ""))
+        new = old._replace(subscribes=(*old.subscribes, subscription))
+        method.__shardbus_marks__ = new  # type: ignore[attr-defined]
+        return method
+
+    return mark
+
+
 def marks_in(cls: type) -> dict[str, Marks]:
     """Returns the marked methods, those of base classes first.
 
-    An override is still a hook or a batch handler and keeps its redelivery policy, but must
-    declare its own access.
+    An override is still a hook, a subscriber or a batch handler and keeps its redelivery policy,
+    but must declare its own access.
     """
     found: dict[str, Marks] = {}
     for base in reversed(cls.__mro__):
@@ -124,6 +146,7 @@ def marks_in(cls: type) -> dict[str, Marks]:
             own, old = _marks_of(member, name), found.get(name, Marks())
             found[name] = own._replace(batch=own.batch or old.batch, hook=own.hook or old.hook,
                                        redelivery=own.redelivery or old.redelivery,
+                                       subscribes=own.subscribes or old.subscribes,
                                        on_dead_letter=own.on_dead_letter or old.on_dead_letter)
     return {name: marks for name, marks in found.items()
             if any(marks) and callable(getattr(cls, name))}

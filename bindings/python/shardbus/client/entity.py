@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, Union, cast
 
 from .. import checks, clock, wire
 from ..call import AskHandle, Call, Done
+from ..committed_event import CommittedEvent
 from ..concurrency.inbox import Inbox
 from ..concurrency.scope import SCOPE
 from ..error_table import TooLarge, WouldDeadlock
@@ -24,7 +25,6 @@ from ..values.events import applied_event_reader, event_reader
 from .defined_types import CLASSES, Wrapped, pack_message
 from .follower import (
     AsyncFollower,
-    CommittedEvent,
     Follower,
     HistoryRead,
     decode_event,

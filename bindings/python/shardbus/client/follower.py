@@ -2,23 +2,14 @@
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from .. import checks, wire
+from ..committed_event import CommittedEvent, read_event
 from ..error_table import DecodeFailed, InvalidArgument, Malformed
 from ..values.packing import unpack
 from .watch import AsyncWatch, NextValue, Watch
-
-
-@dataclasses.dataclass(frozen=True)
-class CommittedEvent:
-    revision: int
-    event: Any
-    cursor: str  # to continue from; unlike a revision, it reveals a changed history
-    time_ms: int  # Unix time of the commit, by the store's clock
-    version: int  # of the type when it was stored; no upgrade is applied
 
 
 def position(what: str, given: object) -> str | None:
@@ -40,10 +31,7 @@ def _packed_events(page: bytes) -> list[CommittedEvent]:
 
 
 def decode_event(read: Callable[[bytes], Any], packed: CommittedEvent) -> CommittedEvent:
-    try:
-        event = read(packed.event)
-    except DecodeFailed as error:
-        raise DecodeFailed(f"event {packed.revision}: {error.text}") from None
+    event = read_event(read, packed.revision, packed.event)
     return CommittedEvent(packed.revision, event, packed.cursor, packed.time_ms, packed.version)
 
 

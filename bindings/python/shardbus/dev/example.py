@@ -69,12 +69,14 @@ def _sample(hint: Any, names: hints.Names, depth: int = 0) -> Any:
 def _calls(cls: Any) -> Iterator[Call]:
     hosted, marks = cls.__shardbus_type__, marks_in(cls)
     reserved = binding.RESERVED | (durability.RESERVED if hosted.durability.durable else set())
+    reserved |= {one.options["on_notice"] for mark in marks.values() for one in mark.subscribes
+                 if "on_notice" in one.options}
     quiet = starts_quietly(cls)
     members = {name: item for base in reversed(cls.__mro__) for name, item in vars(base).items()}
     for name, method in members.items():
         mark = marks.get(name)
         if (name.startswith("_") or name in reserved or not inspect.isfunction(method)
-                or (mark and (mark.hook or mark.on_dead_letter))):
+                or (mark and (mark.hook or mark.on_dead_letter or mark.subscribes))):
             continue
         names = {**getattr(inspect.unwrap(method), "__globals__", {}), **hints.scope_of(cls)}
         needed = [one for one in list(hints.signature(method).parameters.values())[1:]

@@ -17,7 +17,7 @@ from ..call import Call
 from .channel import ANSWERS, SILENT_PINGS, Channel
 from .closing import ClosingSession
 from ..error_table import (ConfigMismatch, Malformed, NotAuthorised, NotReady, Overloaded, Stopped,
-                           TooLarge, UnknownOutcome)
+                           TooLarge, UnknownOutcome, VersionMismatch)
 from ..errors import error_from_code
 from .goodbye_0_3 import TimedGoodbye
 from .outbox import Free
@@ -309,7 +309,8 @@ class Session(Channel):
                 f"{settings}; upgrade the node or remove these settings")
         if self.state == "open":
             self.state = "greeting"
-        self._take_reject(wire.Refusal(ConfigMismatch.code, text, 0), now)
+        error = VersionMismatch if feature == wire.ENQUEUE else ConfigMismatch
+        self._take_reject(wire.Refusal(error.code, text, 0), now)
         self._out.append(wire.envelope(Kind.GOODBYE))
 
     def _take_reject(self, refusal: wire.Refusal, now: float) -> None:

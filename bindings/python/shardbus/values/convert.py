@@ -216,7 +216,7 @@ class _Builder(typing.NamedTuple):
     def _parts(self, record: Record, generic: Any) -> dict[str, Reader]:
         rules, parts = self.rules, {}
         if record.validates and rules.stored:  # 0.2.0 stored no model, so none needs leniency
-            rules = Rules(stored=True, checked=True)
+            rules = Rules(stored=True, checked=True, skips_unknown=rules.skips_unknown)
         for name, field in record.fields.items():
             hint, names = record.annotation(name, self.names)
             read = _Builder(rules, names, True, self.records, self.old_parameter).reader(

@@ -16,6 +16,8 @@ from .convert import converter
 from .packing import unpack
 from .records import CLASS_KEY, declared_record
 
+_VALUE_KEY = "$value"
+
 
 def _subclasses(cls: type[object]) -> Iterator[type]:
     # `dataclass(slots=True)` replaces a class, and the old one stays listed for a while.
@@ -111,11 +113,40 @@ class EventCodec(Codec):
 class _FollowedCodec(EventCodec):
     taker = "the reader"
 
+    def __init__(self, declared: Declaration, strict: bool, skips_unknown: bool) -> None:
+        super().__init__(declared, strict, skips_unknown)
+        self._fields = {name: list(record.fields) for name, kind in event_kinds(declared).items()
+                        if name in self._by_name and (record := declared_record(kind))}
+
     def read(self, data: bytes) -> Any:
-        return self._rebuild(unpack(data))
+        event = self._unwrapped(unpack(data))
+        if (self._rules.skips_unknown and len(self._fields) > 1 and isinstance(event, dict)
+                and CLASS_KEY not in event):
+            event[CLASS_KEY] = self._name_by_keys(set(event))
+        return self._rebuild(event)
+
+    def _name_by_keys(self, keys: set[Any]) -> str:
+        """Once unknown keys are dropped, a kind without fields would take every event."""
+        complete = [name for name, own in self._fields.items() if own and keys.issuperset(own)]
+        fits = [name for name in complete if len(self._fields[name]) == len(keys)] or complete
+        if len(fits) != 1:
+            raise DecodeFailed(f"the event has no {CLASS_KEY!r}, and its keys fit "
+                               f"{' and '.join(fits) or 'no kind'}; read it as a plain value")
+        return fits[0]
+
+    def _unwrapped(self, event: Any) -> Any:
+        """C++ may store the fields of a kind under `$value` (lib/wire/EVENTS.md)."""
+        if not isinstance(event, dict) or event.keys() != {CLASS_KEY, _VALUE_KEY}:
+            return event
+        name, value = event[CLASS_KEY], event[_VALUE_KEY]
+        if not isinstance(name, str) or name not in self._fields:
+            return event
+        if not isinstance(value, dict):
+            value = dict(zip(self._fields[name], value if isinstance(value, list) else [value]))
+        return {**value, CLASS_KEY: name}
 
 
-def _reader(declared: Declaration, strict: bool) -> Callable[[bytes], Any]:
+def declared_event_reader(declared: Declaration, strict: bool) -> Callable[[bytes], Any]:
     """Unlike a recovery, it drops the fields that a later release has added."""
     exact, tolerant = (_FollowedCodec(declared, strict, skips) for skips in (False, True))
 
@@ -131,7 +162,9 @@ def _reader(declared: Declaration, strict: bool) -> Callable[[bytes], Any]:
 @functools.lru_cache(maxsize=256)
 def event_reader(hint: Any) -> Callable[[bytes], Any]:
     """Returns what decodes a stored event for a client."""
-    return unpack if hint is None else _reader(Declaration(hint, {}, "event_type"), True)
+    if hint is None:
+        return unpack
+    return declared_event_reader(Declaration(hint, {}, "event_type"), True)
 
 
 @functools.lru_cache(maxsize=256)
@@ -142,5 +175,5 @@ def applied_event_reader(cls: Any) -> Callable[[bytes], Any]:
         return unpack
     if inspect.isfunction(inspect.getattr_static(cls, "apply")):
         apply = types.MethodType(apply, cls)
-    return _reader(Declaration.of(apply, "apply", hints.scope_of(cls)),
-                   cls.__shardbus_type__.durability.strict_state)
+    return declared_event_reader(Declaration.of(apply, "apply", hints.scope_of(cls)),
+                                 cls.__shardbus_type__.durability.strict_state)

@@ -14,7 +14,7 @@ from ..errors import Refusal, ShardbusError
 from .map import Omitted
 from .packing import UNNAMED
 from .records import CLASS_KEY, Record
-from .scalars import Inexact, Scalar
+from .scalars import SCALARS, Inexact, Scalar
 
 LOG = logging.getLogger("shardbus")
 
@@ -25,7 +25,7 @@ class Rules(NamedTuple):
     stored: bool = False  # nothing may be rounded or guessed
     checked: bool = False  # plain values must fit their annotations too
     new_handler: bool = False  # for a parameter in a class that 0.2.0 could not run
-    skips_unknown: bool = False  # a record drops the fields that it does not declare
+    skips_unknown: bool = False  # a record drops undeclared fields, and a time its nanoseconds
     text_keys: bool = False  # integer keys were stored as JSON, and so are text
 
     def mismatch(self, value: Any, wanted: str) -> Mismatch:
@@ -81,7 +81,8 @@ class Plain:
 def scalar(rules: Rules, kind: Scalar, value: Any) -> Any:
     if type(value) in kind.forms:
         try:
-            made = kind.read(value, rules.stored)
+            rounds = rules.skips_unknown and kind is not SCALARS[Decimal]
+            made = kind.read(value, rules.stored and not rounds)
             if rules.new_handler and isinstance(made, Decimal) and not made.is_finite():
                 raise rules.mismatch(value, "a finite decimal such as '12.50'")
             return made

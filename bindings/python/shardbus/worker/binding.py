@@ -27,6 +27,7 @@ from .context import ReplyPort
 from .initial_state import InitialStates
 from .recovery_log import RecoveryLog
 from .state_access import state_access
+from .subscriber import Subscriber
 
 LOG = logging.getLogger("shardbus")
 
@@ -234,11 +235,16 @@ class Binding:
         return True
 
 
-class DeadLetterBinding(Binding):
-    """Passes a DeadLetter, however the parameter is named or annotated."""
+class DecodedBinding(Binding):
+    """Passes one value that the node has sent, however the parameter is named or annotated."""
+
+    def __init__(self, method: Callable[..., Any], scope: Mapping[str, Any], rules: Rules,
+                 decode: Callable[[Any], Any]) -> None:
+        super().__init__(method, scope, rules)
+        self._decode = decode
 
     def arguments(self, payload: Any, port: ReplyPort | None) -> Arguments:
-        return [decode_letter(payload)], {}
+        return [self._decode(payload)], {}
 
 
 class EntityClass:
@@ -280,6 +286,11 @@ class EntityClass:
                 both = " and ".join(mark._replace(access="").decorators)
                 raise InvalidArgument(f"{cls.__name__}.{name} is marked both {both}; remove one")
         self.on_dead_letter = self._dead_letter_hook(marks)
+        subscriber = Subscriber(cls, marks, self.durable, self.has_handler)
+        self.subscriptions = dict(sorted(subscriber.described.items()))
+        self.decoders = subscriber.decoders  # of the methods whose payload the node writes
+        if self.on_dead_letter:
+            self.decoders[self.on_dead_letter] = decode_letter
         self.cancellable = {name for name, mark in marks.items() if mark.cancellable}
         self.batch_limits = {name: mark.batch for name, mark in marks.items() if mark.batch}
         self.read_only = {name for name, mark in marks.items() if mark.access == "read_only"}
@@ -355,6 +366,7 @@ class EntityClass:
         known = self._bindings.get(name)
         function = method.__func__ if type(method) is types.MethodType else _identity(method)
         if known is None or known.function is not function:
-            form = DeadLetterBinding if name == self.on_dead_letter else Binding
-            known = self._bindings[name] = form(method, self.scope, self.rules)
+            known = self._bindings[name] = (
+                DecodedBinding(method, self.scope, self.rules, self.decoders[name])
+                if name in self.decoders else Binding(method, self.scope, self.rules))
         return known

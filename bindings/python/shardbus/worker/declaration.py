@@ -44,12 +44,13 @@ def methods_on_loop(kind: EntityClass) -> frozenset[str]:
 
 
 def behaviours(classes: Mapping[str, EntityClass]) -> dict[str, dict[str, Any]]:
-    """Only a defined type relies on its description, so the others get the room that is left."""
+    """Defined types and subscribers rely on their descriptions. Others get the room left over."""
     found = {name: _behaviour_of(kind) for name, kind in classes.items()}
     room = _DESCRIPTIONS_BYTES
-    for name in sorted(classes, key=lambda name: (not classes[name].defined, name)):
+    relying = {name for name, kind in classes.items() if kind.defined or kind.subscriptions}
+    for name in sorted(classes, key=lambda name: (name not in relying, name)):
         description = description_of(classes[name])
-        if classes[name].defined or len(description) <= room:
+        if name in relying or len(description) <= room:
             found[name]["description"] = description
             room -= len(description)
     return found
@@ -58,6 +59,8 @@ def behaviours(classes: Mapping[str, EntityClass]) -> dict[str, dict[str, Any]]:
 def description_of(kind: EntityClass) -> bytes:
     handlers = _handlers(kind)
     listed = {*(handlers or ()), *(name for name, *_ in kind.behaviour.get("methods", ()))}
+    if kind.subscriptions:
+        listed.update(kind.decoders)
     return describe(kind, sorted(listed), is_open=handlers is None)
 
 
@@ -78,7 +81,9 @@ def _behaviour_of(kind: EntityClass) -> dict[str, Any]:
 def needs(classes: Mapping[str, EntityClass], placements: Mapping[str, Placement],
           max_pause_ms: int) -> tuple[tuple[str, str], ...]:
     """Returns each feature with the settings that rule out a node without it."""
-    found: dict[str, list[str]] = {wire.DURABLE: [], wire.LIFECYCLE: [], wire.CALLS: [],
+    subscribers = [f"{name} (subscribes)" for name, kind in classes.items() if kind.subscriptions]
+    found: dict[str, list[str]] = {wire.ENQUEUE: subscribers,
+                                   wire.DURABLE: [], wire.LIFECYCLE: [], wire.CALLS: [],
                                    wire.WORKERS: ["max_pause"] if max_pause_ms else [],
                                    wire.VIEWS: []}
     for name, kind in classes.items():

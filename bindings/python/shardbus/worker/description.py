@@ -8,6 +8,7 @@ import types
 from collections.abc import Callable
 from typing import Any
 
+from ..error_table import TooLarge
 from ..marks import Marks, marks_in
 from ..values import hints
 from ..values.codec import Declaration
@@ -39,7 +40,10 @@ def describe(kind: EntityClass, methods: list[str], is_open: bool) -> bytes:
         except TooManyParts:
             continue
         if len(packed) <= _MAX_BYTES:
-            break
+            return packed
+    if kind.subscriptions:  # the node may leave out the description, and them with it
+        raise TooLarge(f"the description of {kind.cls.__name__} has {len(packed)} bytes, limit "
+                       f"{_MAX_BYTES}; move its subscriptions to a type with fewer methods")
     return packed
 
 
@@ -72,6 +76,7 @@ class _Describer:
             "events": self._or_any(self._events) if applies else ANY,
             "view": self._or_any(self._reply, "view") if kind.has_view else ANY,
             **({"indexes": kind.durability.indexes} if kind.durability.indexes else {}),
+            **({"subscriptions": kind.subscriptions} if kind.subscriptions else {}),
             "methods": {name: {"parameters": self._or_any(self._parameters, name),
                                "reply": self._or_any(self._reply, name),
                                "flags": _flags(self._marks.get(name, Marks()))}
@@ -136,7 +141,7 @@ class _Describer:
 
     def _parameters(self, name: str) -> Shape:
         binding = self._binding(name)
-        if binding is None or name == self._kind.on_dead_letter or not self._taken.depth:
+        if binding is None or name in self._kind.decoders or not self._taken.depth:
             return ANY
         parameters = Parameters(binding, self._taken._replace(names=binding.names))
         is_batch = name in self._kind.batch_limits
