@@ -8,7 +8,7 @@ import pytest
 from daemons import BIN, environment
 from processes import Site
 from runners import language
-from toolchain import run
+from toolchain import ROOT, run
 from waiting import wait_until
 
 
@@ -25,10 +25,16 @@ def test_against_a_mock_node(suite):
     run("node", tests, timeout=300)
 
 
-@pytest.mark.parametrize("suite", ["testing", "rebuilding", "define", "releases", "follow"])
+@pytest.mark.parametrize("suite", ["testing", "rebuilding", "define", "releases", "follow",
+                                   "subscriptions"])
 def test_the_test_kit(suite):
     tests = language("typescript").compiled() / f"dist/conformance/{suite}.test.js"
     run("node", tests, timeout=300, env=environment(SHARDBUS_BIN_DIR=str(BIN)))
+
+
+def test_events_of_other_languages():
+    tests = language("typescript").compiled() / "dist/conformance/event-forms.test.js"
+    run("node", tests, ROOT / "tests/vectors/events.json", timeout=300)
 
 
 def test_the_broker_of_the_kit_ends_with_a_killed_test():

@@ -11,7 +11,7 @@ const RFC_3339 = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
 
 type Pairs = [unknown, unknown][];
 
-function pairsOf(value: unknown): Pairs | undefined {
+export function pairsOf(value: unknown): Pairs | undefined {
   if (value instanceof Entries) return value.pairs;
   if (value instanceof Map) return [...value] as Pairs;
   return kindOf(value) === "record" ? Object.entries(value as Fields) : undefined;
@@ -50,7 +50,14 @@ export class Builder {
 
   /** `initial` is the same part of a new entity's state. It has the defaults of added fields. */
   build(value: unknown, form: Form, initial?: unknown): unknown {
-    if (value instanceof Inexact) throw this.#path.error(value.nearest, value.why);
+    if (value instanceof Inexact) {
+      // A reader of events never writes them back, so it may drop a fraction of a millisecond.
+      const { nearest, why } = value;
+      if (!this.rules.followed || !(nearest instanceof Date) || Number.isNaN(nearest.getTime())) {
+        throw this.#path.error(nearest, why);
+      }
+      value = nearest;
+    }
     if (form.kind === "any" || form.kind === "undeclared") return this.#undeclared(value, form);
     if (form.kind === "optional") {
       return value === null || value === undefined ? noneOf(form, this.rules)
@@ -96,7 +103,9 @@ export class Builder {
         return value instanceof Uint8Array
           ? Buffer.from(value.buffer, value.byteOffset, value.length) : undefined;
       case "date":
-        if (typeof value === "string" && !this.#stored) return parseTime(value);
+        if (typeof value === "string" && (!this.#stored || this.rules.followed)) {
+          return parseTime(value);
+        }
         return value instanceof Date && !Number.isNaN(value.getTime()) ? value : undefined;
       case "uuid": return parseUuid(value);
       case "enum": return form.members.includes(value) ? value : undefined;

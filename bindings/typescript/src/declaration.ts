@@ -65,9 +65,9 @@ type Replaced = "state" | "stateShape" | "eventShape" | "payloadShapes" | "reply
 
 export interface Declaration<StateShape = unknown, State = unknown, Events = unknown,
   Payloads = unknown, Replies = unknown, Writes = unknown, Reads = unknown, View = unknown,
-  ViewShape = unknown,
+  ViewShape = unknown, Sources = unknown,
 > extends Omit<Definition<State, NoInfer<EventOf<Events>>, Writes, Reads, View, unknown, boolean,
-                          unknown, ViewShape>, Replaced> {
+                          unknown, ViewShape, Sources>, Replaced> {
   /** The shape of the state, or of what `save` returns. Its examples are the initial values. */
   state?: StateShape;
   /** Returns a new entity's state, if the examples will not do. */

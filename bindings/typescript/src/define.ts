@@ -22,7 +22,7 @@ const OPTIONS: Record<keyof Declaration, 0> = {
   upgradeEvent: 0, onActivate: 0, onDeactivate: 0, onDeadLetter: 0, shards: 0, persistence: 0,
   snapshotEvery: 0, keepEvents: 0, reads: 0, remember: 0, idleTimeoutMs: 0, maxActive: 0,
   onFailure: 0, mailboxMessages: 0, maxConcurrency: 0, cancellable: 0, coalesce: 0, singletons: 0,
-  redelivery: 0, methodRedelivery: 0, roles: 0, spreadZones: 0, indexes: 0,
+  redelivery: 0, methodRedelivery: 0, roles: 0, spreadZones: 0, indexes: 0, subscribes: 0,
 };
 
 function checkOptions(name: string, declaration: Declaration): void {
@@ -100,9 +100,9 @@ export function define<
     = ShapedHandlers<State, EventOf<Events>, Payloads, Replies>,
   Reads extends ShapedHandlers<State, EventOf<Events>, Payloads, Replies>
     = ShapedHandlers<State, EventOf<Events>, Payloads, Replies>,
-  View = unknown, ViewShape = unknown,
+  View = unknown, ViewShape = unknown, Sources = unknown,
 >(name: string, declaration: Declaration<StateShape, State, Events, Payloads, Replies, Writes,
-                                         Reads, View, ViewShape>):
+                                         Reads, View, ViewShape, Sources>):
     EntityType<ShapedMethods<Known<Writes> & Known<Reads>, Payloads, Replies>,
                unknown extends ViewShape ? Plain<View, string> : View, EventOf<Events>> {
   return new EntityType(name, definitionOf(name, declaration as unknown as Declaration), true);

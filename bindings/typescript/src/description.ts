@@ -38,12 +38,14 @@ function descriptionOf(type: EntityType): Description {
       ...type.handlers.get(name)!.readOnly ? ["read_only"] : []],
   }]);
   const upgrade = type.definition[persistence === "events" ? "upgradeEvent" : "upgradeState"];
+  const subscriptions = structuredClone(Object.fromEntries(type.subscriber.described));
   return {
     version: type.version, persistence, defined: type.defined, open: !type.behaviour.handlers,
     ...type.defined && type.version > 1 && upgrade === undefined ? { upgrades: false } : {},
     state: stateOf(type), events: eventsOf(type),
     view: storedView ? describedShape(type.viewRules) : "any",
     ...type.indexes.length ? { indexes: structuredClone(type.indexes) } : {},
+    ...type.subscribes ? { subscriptions } : {},
     methods: Object.fromEntries(methods),
   };
 }
@@ -56,17 +58,18 @@ export function describe(...types: EntityType[]): Record<string, Description> {
   return Object.fromEntries([...byName(types)].map(([name, type]) => [name, descriptionOf(type)]));
 }
 
-/** Returns `behaviours` of HELLO. An older type whose description does not fit goes without it. */
+/** Returns `behaviours` of HELLO. A description that is not needed is left out unless it fits. */
 export function behavioursOf(types: readonly EntityType[]): Record<string, object> {
   let room = ALL_DESCRIPTIONS_BYTES;
-  const definedFirst = [...types].sort((a, b) => Number(b.defined) - Number(a.defined));
-  return Object.fromEntries(definedFirst.map((type) => {
+  const needsIt = (type: EntityType) => type.defined || type.subscribes;
+  const neededFirst = [...types].sort((a, b) => Number(needsIt(b)) - Number(needsIt(a)));
+  return Object.fromEntries(neededFirst.map((type) => {
     const description = encode(descriptionOf(type));
     if (description.length <= Math.min(DESCRIPTION_BYTES, room)) {
       room -= description.length;
       return [type.name, { ...type.behaviour, description }];
     }
-    if (!type.defined) return [type.name, type.behaviour];
+    if (!needsIt(type)) return [type.name, type.behaviour];
     throw invalid(`the size of the description of ${type.name}`, description.length,
       "a type may have 64 KiB and a worker 512 KiB, so split it or use shape.any for a part");
   }));

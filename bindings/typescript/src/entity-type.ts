@@ -8,6 +8,7 @@ import { checkHooks } from "./hooks.js";
 import type { AsCalled, Plain } from "./plain.js";
 import { encodePolicy, type Redelivery } from "./redelivery.js";
 import { type Rules, rulesFor } from "./rules.js";
+import { Subscriber, type Subscriptions } from "./subscriptions.js";
 
 const LISTED_METHODS = 1024; // the most that HELLO takes
 
@@ -19,7 +20,8 @@ export type Handlers<State, Event> =
   Record<string, (context: Context<State, Event>, payload: never) => unknown>;
 
 export interface Definition<State, Event, Writes, Reads, View = unknown, StateShape = unknown,
-                            Strict = boolean, Replies = unknown, ViewShape = unknown> {
+                            Strict = boolean, Replies = unknown, ViewShape = unknown,
+                            Sources = unknown> {
   /** Returns the state of a new entity. */
   state?: () => State;
   /** An entity runs one of these at a time, even while it awaits. The result is the reply. */
@@ -39,6 +41,8 @@ export interface Definition<State, Event, Writes, Reads, View = unknown, StateSh
                   reason: DeactivationReason) => unknown;
   /** A handler that runs when one of this durable entity's tells or reminders is given up. */
   onDeadLetter?: (context: Context<NoInfer<State>, NoInfer<Event>>, letter: DeadLetter) => unknown;
+  /** The subscriptions of this durable type, by the name of the type whose events it gets. */
+  subscribes?: Subscriptions<NoInfer<State>, NoInfer<Event>, Sources>;
   /**
    * Returns the small object that `Client.query` finds for a durable entity, or null for none. It
    * is committed with each change, and must change nothing itself.
@@ -127,6 +131,7 @@ export class EntityType<Methods = unknown, View = unknown, Event = unknown> {
   readonly replies: ReadonlyMap<string, Rules>;
   readonly viewRules: Rules;
   readonly indexes: string[][];
+  readonly subscriber: Subscriber;
   /** The type's entry under `behaviours` in HELLO. */
   readonly behaviour: { deactivation_hook?: boolean; [key: string]: unknown };
   /** Its entry under `types`. */
@@ -151,6 +156,11 @@ export class EntityType<Methods = unknown, View = unknown, Event = unknown> {
     }
     this.#addHandlers(definition.handlers, false);
     this.#addHandlers(definition.queries, true);
+    this.subscriber = new Subscriber(name, definition.subscribes, defined);
+    if (this.subscribes && !this.durable) {
+      throw check.invalid("persistence", persistence, "subscribes needs state or events");
+    }
+    this.#addHandlers(this.subscriber.handlers, false);
     const hookShape = this.#addDeadLetterHook();
     this.cancellable = this.#listed("cancellable", "method");
     const redelivery = this.#policies();
@@ -173,6 +183,10 @@ export class EntityType<Methods = unknown, View = unknown, Event = unknown> {
     if (this.durable || definition.remember) this.needs.push("durable");
     if (definition.maxConcurrency) this.needs.push("calls");
     if (redelivery.length || hookShape) this.needs.push("workers");
+  }
+
+  get subscribes(): boolean {
+    return this.subscriber.described.size > 0;
   }
 
   /** A program may add the hook to its definition after `defineEntity` has returned. */
@@ -299,8 +313,9 @@ export function defineEntity<
   Reads extends Handlers<State, Event> = Handlers<State, Event>,
   View = unknown,
   StateShape = unknown, Strict extends boolean = false, Replies = unknown, ViewShape = unknown,
+  Sources = unknown,
 >(name: string, definition: Definition<State, Event, Writes, Reads, View, StateShape, Strict,
-                                       Replies, ViewShape>):
+                                       Replies, ViewShape, Sources>):
     EntityType<AsCalled<MethodsOf<Known<Writes> & Known<Reads>>, StateShape, Strict, Replies>,
                unknown extends ViewShape ? Plain<View, string> : View> {
   return new EntityType(name, definition as unknown as AnyDefinition);

@@ -39,7 +39,8 @@ export interface HistoryOptions extends FollowOptions {
   timeoutMs?: number;
 }
 
-type Packed = [revision: number, cursor: string, timeMs: number, version: number, data: Uint8Array];
+export type Packed =
+  [revision: number, cursor: string, timeMs: number, version: number, data: Uint8Array];
 export type Page = [next: string, events: Packed[]];
 
 export function position(what: string, given: unknown): string | undefined {
@@ -48,7 +49,8 @@ export function position(what: string, given: unknown): string | undefined {
   throw check.invalid(what, given, 'give a revision, the cursor of an event, "oldest" or "now"');
 }
 
-function decode([revision, cursor, timeMs, version, data]: Packed, rules: Rules): CommittedEvent {
+export function decodeEvent([revision, cursor, timeMs, version, data]: Packed,
+                            rules: Rules): CommittedEvent {
   try {
     return { revision, event: read(data, rules), cursor, timeMs, version };
   } catch (cause) {
@@ -63,7 +65,7 @@ export async function firstPage(pages: Watch<Page>, rules: Rules,
     const { value } = await within(pages.next(), timeoutMs, undefined, () => {
       throw new ShardbusError("timeout", "the events did not come in time; read them again");
     });
-    return value![1].map((packed) => decode(packed, rules));
+    return value![1].map((packed) => decodeEvent(packed, rules));
   } finally {
     pages.close();
   }
@@ -103,7 +105,9 @@ implements AsyncIterableIterator<CommittedEvent<Event>>, Disposable {
       this.#signal?.throwIfAborted();
       if (this.#failure) throw this.#failure.error;
       const first = this.#events.pop();
-      if (first) return { done: false, value: decode(first, this.#rules) as CommittedEvent<Event> };
+      if (first) {
+        return { done: false, value: decodeEvent(first, this.#rules) as CommittedEvent<Event> };
+      }
       this.#fetching ??= this.#fetch();
       if (deadline === undefined) {
         await this.#fetching;

@@ -21,6 +21,7 @@ export type { Redelivery } from "./redelivery.js";
 export { Rejected } from "./rejected.js";
 export type { RetryPolicy } from "./retry.js";
 export { type Shape, shape, type ValueOf } from "./shape.js";
+export type { SubscribedEvent, Subscription, SubscriptionNotice } from "./subscriptions.js";
 export { TrackedMap as Map } from "./tracked-map.js";
 export { pack, unpack } from "./values.js";
 export type { Watch, WatchOptions } from "./watch.js";

@@ -368,6 +368,8 @@ export class Turn {
       if (this.#late(call, now)) {
         throw new ShardbusError("expired", "the handler did not start in time");
       }
+      const decode = type.subscriber.decoders.get(method);
+      if (decode) return { value: decode(read(payload)) };
       const rules = type.payloads.get(method);
       // Nil becomes undefined, so that a parameter's default applies.
       return { value: rules ? read(payload, rules) : read(payload) ?? undefined };

@@ -2,6 +2,7 @@
 
 import { Builder } from "./builder.js";
 import { describe, ShardbusError } from "./errors.js";
+import { inOwnForm } from "./event-forms.js";
 import { Reader } from "./reader.js";
 import { mayBeEmpty, type Rules, rulesFor, type Use } from "./rules.js";
 import { UNDECLARED } from "./shape.js";
@@ -45,7 +46,8 @@ export function read(packed: Uint8Array | null | undefined, rules = PLAIN,
     const value = reader.read();
     if (reader.position < packed.length) throw new RangeError("more bytes follow the value");
     if (reader.plain && isAsSent(rules) && !rules.strict) return value;
-    return new Builder(rules, reader.plain).build(value, rules.form, initial);
+    const own = rules.followed ? inOwnForm(value, rules.form) : value;
+    return new Builder(rules, reader.plain).build(own, rules.form, initial);
   } catch (error) {
     if (error instanceof ShardbusError) throw error;
     throw new ShardbusError("decode_failed", describe(error), { cause: error });

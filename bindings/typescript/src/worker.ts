@@ -205,6 +205,11 @@ export class Worker implements AsyncDisposable {
   }
 
   #opened(session: Session): void {
+    const subscriber = [...this.#types.values()].find((type) => type.subscribes);
+    if (subscriber && !session.welcome.features?.includes("enqueue")) {
+      throw new ShardbusError("version_mismatch", `${session.endpoint} would ignore the `
+        + `subscriptions of ${subscriber.name}; upgrade the node to 0.4.0`);
+    }
     const needed = ["lifecycle", "transfer"];
     for (const { needs } of this.#types.values()) needed.push(...needs);
     if (this.#maxPauseMs) needed.push("workers");
