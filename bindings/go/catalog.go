@@ -53,7 +53,7 @@ func (c catalog) packHello(hello map[string]any) ([]byte, *Error) {
 		return packed, nil
 	}
 	for _, k := range c {
-		if !k.defined {
+		if !k.defined && !k.subscribes() {
 			delete(k.behaviour, "description")
 		}
 	}
@@ -67,6 +67,10 @@ func (c catalog) packHello(hello map[string]any) ([]byte, *Error) {
 
 func (c catalog) check(w welcome, config Config) *Error {
 	for name, k := range c {
+		if k.subscribes() && !w.enqueue {
+			return fail(ErrVersionMismatch, "node %s would ignore the subscriptions of %s; "+
+				"upgrade it to 0.4.0", w.node, name)
+		}
 		if !w.lifecycle || k.needsStore && !w.durable || k.limited && !w.calls ||
 			(k.needsWorkers || config.MaxPause > 0) && !w.workers || k.view != nil && !w.views {
 			return fail(ErrConfigMismatch, "node %s is too old to run type %s; upgrade it",

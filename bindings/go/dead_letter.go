@@ -1,10 +1,8 @@
 package shardbus
 
 import (
-	"context"
 	"errors"
 	"math"
-	"sync/atomic"
 )
 
 // deadLetterMethod is the method under which Type.OnDeadLetter gets its messages.
@@ -31,17 +29,6 @@ func (d DeadLetter) Payload(target any) error {
 			d.Method, target, err).because(err)
 	}
 	return nil
-}
-
-func deadLetterHandler[S any](hook func(context.Context, *Entity[S], DeadLetter) error) handler {
-	run := func(ctx context.Context, turn *turn, data []byte) (any, error) {
-		letter, err := readDeadLetter(data)
-		if err != nil {
-			return nil, undecodable{err}
-		}
-		return nil, hook(ctx, entityOf[S](turn), letter)
-	}
-	return handler{run: run, calls: new(atomic.Uint64), pace: new(pace)}
 }
 
 func readDeadLetter(data []byte) (DeadLetter, error) {

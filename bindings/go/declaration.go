@@ -30,8 +30,11 @@ func (t *Type[S]) declare(k *kind) error {
 		if _, taken := k.handlers[deadLetterMethod]; taken {
 			return fmt.Errorf("OnDeadLetter uses the method %s; rename yours", deadLetterMethod)
 		}
-		k.handlers[deadLetterMethod] = deadLetterHandler(t.OnDeadLetter)
+		k.handlers[deadLetterMethod] = decodingHandler(readDeadLetter, t.OnDeadLetter)
 		k.behaviour["on_dead_letter"] = deadLetterMethod
+	}
+	if err := t.declareSubscriptions(k); err != nil {
+		return err
 	}
 	policies, err := t.policies(k.handlers)
 	if err != nil {

@@ -29,8 +29,8 @@ func Describe(types ...Hosted) ([]byte, error) {
 	return append(text, '\n'), nil
 }
 
-// describe makes the largest shapes less exact until the description fits.
-func (k *kind) describe() {
+// describe makes the largest shapes less exact until the description fits, and returns its size.
+func (k *kind) describe() int {
 	const mostParts = 8192
 	for limit := mostParts; ; limit /= 2 {
 		all := outlines{limit: limit, known: map[outlineKey]any{}}
@@ -43,7 +43,7 @@ func (k *kind) describe() {
 			k.notices.once("the description", "is too large, so releases are not compared in its "+
 				"deepest fields; split the type, or raise Version when you change them")
 		}
-		return
+		return len(packed)
 	}
 }
 
@@ -73,6 +73,9 @@ func (k *kind) descriptionBy(all *outlines) map[string]any {
 		"view":        all.of(k.viewType, usage{role: asResult, portable: true})}
 	if len(k.indexes) > 0 {
 		whole["indexes"] = k.indexes
+	}
+	if k.subscribes() {
+		whole["subscriptions"] = k.subscriptions
 	}
 	upgrade := k.upgradeState
 	if k.persistence == PersistEvents {

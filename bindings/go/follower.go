@@ -146,14 +146,7 @@ func (w *watch) nextPage(ctx context.Context) (found eventPage) {
 	var p parser
 	tree, cause := newTreeReader(value).read(maxDepth)
 	for _, row := range p.list(p.array(tree, 2, 2)[1]) {
-		items := p.array(row, 5, 5)
-		found.events = append(found.events, CommittedEvent[[]byte]{
-			Revision: p.integer(items[0]),
-			Cursor:   EventPosition(p.text(items[1])),
-			Time:     time.UnixMilli(int64(p.integer(items[2]))),
-			Version:  int(p.integer(items[3])),
-			Event:    p.bytes(items[4]),
-		})
+		found.events = append(found.events, p.event(row))
 	}
 	if cause != nil || p.bad {
 		return eventPage{err: fail(ErrMalformed, "the node's page of events is unreadable")}
@@ -161,9 +154,20 @@ func (w *watch) nextPage(ctx context.Context) (found eventPage) {
 	return found
 }
 
+func (p *parser) event(row any) CommittedEvent[[]byte] {
+	items := p.array(row, 5, 5)
+	return CommittedEvent[[]byte]{
+		Revision: p.integer(items[0]),
+		Cursor:   EventPosition(p.text(items[1])),
+		Time:     time.UnixMilli(int64(p.integer(items[2]))),
+		Version:  int(p.integer(items[3])),
+		Event:    p.bytes(items[4]),
+	}
+}
+
 func decodeEvent[E any](packed CommittedEvent[[]byte]) (CommittedEvent[E], error) {
 	var event E
-	if err := following.decode(packed.Event, &event); err != nil {
+	if err := following.decode(inOwnForm(packed.Event, typeOf[E]()), &event); err != nil {
 		return CommittedEvent[E]{}, fail(ErrDecodeFailed, "event %d is not a %v: %v",
 			packed.Revision, typeOf[E](), err).because(err)
 	}

@@ -103,6 +103,8 @@ type Type[S any] struct {
 	events         *eventCodec
 	replacedEvents reflect.Type
 	typedView      viewer[S]
+	subscriptions  []subscription
+	onNotice       map[string]handler // by source type
 	defined        bool
 }
 
@@ -202,6 +204,19 @@ type handler struct {
 	coalesces      bool
 }
 
+// decodingHandler is for a method whose payload the node writes.
+func decodingHandler[S, P any](read func([]byte) (P, error),
+	handle func(context.Context, *Entity[S], P) error) handler {
+	run := func(ctx context.Context, turn *turn, data []byte) (any, error) {
+		payload, err := read(data)
+		if err != nil {
+			return nil, undecodable{err}
+		}
+		return nil, handle(ctx, entityOf[S](turn), payload)
+	}
+	return handler{run: run, calls: new(atomic.Uint64), pace: new(pace)}
+}
+
 type eventCodec struct {
 	declared reflect.Type
 	encode   func(event any, how rules) ([]byte, error)
@@ -233,6 +248,7 @@ type kind struct {
 	stateType      reflect.Type
 	viewType       reflect.Type // nil if it is not declared
 	indexes        [][]string
+	subscriptions  map[string]any // by source type, as in the description
 	traits         traits
 	hasNew         bool
 	otherPace      pace        // of hooks, and of methods that Handle has not added
@@ -242,6 +258,8 @@ type kind struct {
 }
 
 func (k *kind) durable() bool { return k.persistence != PersistNone }
+
+func (k *kind) subscribes() bool { return len(k.subscriptions) > 0 }
 
 func orDefault[T ~int | ~int64](value, fallback T) T {
 	if value == 0 {
@@ -311,7 +329,10 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 			return own.OnDeactivate(ctx, entityOf[S](turn), turn.reason)
 		}
 	}
-	k.describe()
+	if size := k.describe(); size > maxDescription && k.subscribes() {
+		return nil, fail(ErrTooLarge, "the description of %s has %d bytes, limit %d; move its "+
+			"subscriptions to a type with fewer methods", k.name, size, maxDescription)
+	}
 	return k, nil
 }
 
