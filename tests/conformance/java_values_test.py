@@ -8,7 +8,7 @@ import pytest
 from daemons import Daemon, free_port
 from processes import Site
 from runners import language
-from toolchain import run
+from toolchain import ROOT, run
 
 SOURCES = sorted((pathlib.Path(__file__).parent / "java/values").glob("?*Cases.java"))
 CASES = [case for source in SOURCES
@@ -27,6 +27,7 @@ def run_cases(command: list[str], folder: pathlib.Path) -> dict[str, str]:
             *command, "-Dfile.encoding=US-ASCII",
             f"-Dshardbus.address={site.addresses['a']}", f"-Dshardbus.testing={testing}",
             f"-Dshardbus.fixtures={java.PACKAGE / 'src/test/fixtures'}",
+            f"-Dshardbus.vectors={ROOT / 'tests/vectors'}",
             "io.shardbus.Cases", *(source.stem for source in SOURCES)))
 
 

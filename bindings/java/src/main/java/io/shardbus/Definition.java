@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -26,6 +27,9 @@ final class Definition<E> {
   final Set<String> cancellable = new HashSet<>();
   final Set<String> coalesced = new HashSet<>();
   final Map<String, Redelivery> redelivery = new TreeMap<>(); // by method; "" for all others
+  final Map<String, Map<String, Object>> subscriptions = new TreeMap<>(); // by source type
+  // By method, for the payloads of subscriptions. They throw DECODE_FAILED.
+  final Map<String, BiFunction<byte[], EventDecoder, Object>> decoders = new HashMap<>();
   final List<List<String>> indexes = new ArrayList<>();
   final List<CodeScan.Callback> constructionCode = new ArrayList<>();
   List<CodeScan.Callback> applyCode = List.of();
@@ -66,6 +70,10 @@ final class Definition<E> {
 
   boolean needsStore() {
     return durable || options.containsKey("remember");
+  }
+
+  boolean needsDescription() {
+    return defined || !subscriptions.isEmpty();
   }
 
   boolean hasDeadLetterHook() {

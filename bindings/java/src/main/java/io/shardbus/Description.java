@@ -78,6 +78,9 @@ final class Description {
     if (!type.indexes.isEmpty()) {
       whole.put("indexes", type.indexes);
     }
+    if (!type.subscriptions.isEmpty()) {
+      whole.put("subscriptions", type.subscriptions);
+    }
     EntityType.Upgrade upgrade = type.eventType == null ? type.upgradeState : type.upgradeEvent;
     if (type.defined && type.version > 1 && upgrade == null) {
       whole.put("upgrades", false);
@@ -93,7 +96,8 @@ final class Description {
 
   private Object parameters(Definition.Method<?> method) {
     Class<?> payload = method.payloadType();
-    if (payload == DeadLetter.class) {
+    if (payload == DeadLetter.class || payload == SubscribedEvent.class
+        || payload == SubscriptionNotice.class) {
       return Shapes.ANY;
     }
     if (payload == Void.class) {

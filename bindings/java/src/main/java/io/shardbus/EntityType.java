@@ -6,6 +6,7 @@ import java.lang.invoke.MethodType;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
@@ -239,6 +240,41 @@ public final class EntityType<E> {
         Callback.of(hook)).option("on_dead_letter", DeadLetter.METHOD);
   }
 
+  /**
+   * Has this durable type get every event of another, once and in order for each source. If the
+   * action throws, or an event does not fit its class, that source waits until a retry succeeds.
+   */
+  public <V> EntityType<E> subscribe(
+      Subscription subscription, Class<V> eventType, Action<E, SubscribedEvent<V>> action) {
+    Objects.requireNonNull(eventType);
+    String source = subscription.source;
+    Checks.require(!definition.subscriptions.containsKey(source), definition.name
+        + " already subscribes to " + source + "; handle all its kinds as one sealed interface");
+    String method = "on_" + source + "_event";
+    add(method, SubscribedEvent.class, Void.class, withoutResult(action), false,
+        Callback.of(action));
+    definition.decoders.put(method,
+        (payload, events) -> SubscribedEvent.read(payload, source, eventType, events));
+    Map<String, Object> described = subscription.options();
+    described.put("method", method);
+    definition.subscriptions.put(source, described);
+    return this;
+  }
+
+  /** Adds the handler for the notices of the subscription to that type. */
+  public EntityType<E> onNotice(String sourceType, Action<E, SubscriptionNotice> action) {
+    Map<String, Object> described = definition.subscriptions.get(sourceType);
+    Checks.require(described != null,
+        definition.name + " has onNotice for " + sourceType + "; subscribe to that type first");
+    String method = "on_" + sourceType + "_notice";
+    add(method, SubscriptionNotice.class, Void.class, withoutResult(action), false,
+        Callback.of(action));
+    definition.decoders.put(method,
+        (payload, events) -> SubscriptionNotice.read(payload, sourceType));
+    described.put("on_notice", method);
+    return this;
+  }
+
   /** Sets the policy for the stored messages that this type receives; by default it has none. */
   public EntityType<E> redelivery(Redelivery policy) {
     edit().redelivery.put("", Objects.requireNonNull(policy));
@@ -369,6 +405,8 @@ public final class EntityType<E> {
         definition.name + " has onDeadLetter; make it durable");
     Checks.require(definition.durable || definition.view == null,
         definition.name + " has a view; make it durable");
+    Checks.require(definition.durable || definition.subscriptions.isEmpty(),
+        definition.name + " has a subscription; make it durable");
     sealed = true;
     return definition;
   }

@@ -1,6 +1,5 @@
 package io.shardbus;
 
-import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -28,9 +27,7 @@ record EventPages<E>(Link link, Watch<Value> watch, Class<E> eventType) {
 
   CompletableFuture<List<CommittedEvent<byte[]>>> next() {
     return watch.next().thenApply(page -> new Field(page).at(1).items().stream()
-        .map(row -> new CommittedEvent<>(row.at(0).number(), row.at(4).bytes(), row.at(1).text(),
-            Instant.ofEpochMilli(row.at(2).number()), (int) row.at(3).number()))
-        .toList());
+        .map(EventDecoder::packed).toList());
   }
 
   /** Reads one page, and closes the watch. */
@@ -50,20 +47,6 @@ record EventPages<E>(Link link, Watch<Value> watch, Class<E> eventType) {
   }
 
   CommittedEvent<E> decode(CommittedEvent<byte[]> packed) {
-    try {
-      return new CommittedEvent<>(packed.revision(), read(packed.event()), packed.cursor(),
-          packed.time(), packed.version());
-    } catch (ShardbusException e) {
-      throw new ShardbusException(
-          ErrorCode.DECODE_FAILED, "event " + packed.revision() + ": " + e.text(), e);
-    }
-  }
-
-  private E read(byte[] event) {
-    try {
-      return link.eventCodec().decode(event, eventType);
-    } catch (ShardbusException mayBeNewer) {
-      return link.eventCodec().decode(event, eventType, Source.NEWER_EVENT);
-    }
+    return link.eventDecoder().decode(packed, eventType);
   }
 }

@@ -50,13 +50,13 @@ final class Host implements Role {
   private void addDescriptions(Options options) {
     int room = BEHAVIOURS_BYTES - new Packer().add(behaviours).toBytes().length;
     for (Definition<?> type : types.values().stream()
-        .sorted(Comparator.comparing(each -> !each.defined)).toList()) {
+        .sorted(Comparator.comparing(each -> !each.needsDescription())).toList()) {
       Map<String, Object> description = Description.of(type, options.portableKeys, options.mapper);
       byte[] packed = description == null ? null : Description.pack(description);
       if (packed != null && packed.length <= room) {
         behaviours.get(type.name).put("description", packed);
         room -= packed.length;
-      } else if (type.defined) {
+      } else if (type.needsDescription()) {
         throw new ShardbusException(ErrorCode.TOO_LARGE, "the description of " + type.name
             + " does not fit; split the type, or host it in a worker with fewer types");
       }
@@ -92,6 +92,12 @@ final class Host implements Role {
 
   @Override
   public void check(Welcome welcome) {
+    for (Definition<?> type : types.values()) {
+      if (!type.subscriptions.isEmpty() && !welcome.hasEnqueue()) {
+        throw new ShardbusException(ErrorCode.VERSION_MISMATCH, "node " + welcome.node()
+            + " would ignore the subscriptions of " + type.name + "; upgrade it to 0.4.0");
+      }
+    }
     boolean stores = types.values().stream().anyMatch(Definition::needsStore);
     boolean limits = types.values().stream().anyMatch(type -> type.maxConcurrency > 0);
     boolean deploys = maxPauseMs > 0 || types.values().stream()

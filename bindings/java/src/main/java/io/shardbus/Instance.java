@@ -308,7 +308,9 @@ final class Instance<E> {
       if (context.cancellation.isRequested()) { // during the activation hook
         throw new ShardbusException(ErrorCode.EXPIRED, "the handler did not start in time");
       }
-      payload = Payloads.read(request.payload(), method.payloadType(), type.defined, codec);
+      var decoder = type.decoders.get(request.method());
+      payload = decoder != null ? decoder.apply(request.payload(), link.eventDecoder())
+          : Payloads.read(request.payload(), method.payloadType(), type.defined, codec);
     } catch (ShardbusException e) {
       if (request.correlation().isNil()) {
         Link.LOG.log(Level.WARNING, context + " dropped a tell: " + e.getMessage());

@@ -51,7 +51,7 @@ final class Link {
   private volatile ShardbusException refusal; // that has stopped the link
   private volatile int payloadLimit = Wire.PAYLOAD_BYTES;
   private final Supplier<Codec> newEventCodec;
-  private volatile Codec eventCodec;
+  private volatile EventDecoder eventDecoder;
   private int emptyWakeups;
 
   private Link(Options options, Role role) throws IOException {
@@ -205,11 +205,11 @@ final class Link {
   }
 
   /** Is made on first use, since few programs read events. A race only makes a spare one. */
-  Codec eventCodec() {
-    if (eventCodec == null) {
-      eventCodec = newEventCodec.get();
+  EventDecoder eventDecoder() {
+    if (eventDecoder == null) {
+      eventDecoder = new EventDecoder(newEventCodec.get());
     }
-    return eventCodec;
+    return eventDecoder;
   }
 
   /** Completes a future of the application where its callbacks may block. */
