@@ -31,6 +31,7 @@ def parse_arguments() -> argparse.Namespace:
     command.add_argument("--hold-seconds", type=float, default=600)
     commands.add_parser("shows", help="list the shows")
     commands.add_parser("report", help="print the sales, and the orders that need review")
+    commands.add_parser("sales", help="list the sales ledger, whose worker must be running")
     commands.add_parser("seats", help="list the seats of a show").add_argument("show")
     command = commands.add_parser("choose", help="hold seats of a show in a cart")
     command.add_argument("cart")
@@ -67,6 +68,11 @@ def print_report(office: BoxOffice) -> None:
         print("order", order.id, "needs review")
 
 
+def print_sales(office: BoxOffice) -> None:
+    for cart, checkout in office.sales():
+        print(checkout.at.isoformat(timespec="seconds"), cart, checkout.total)
+
+
 async def rush(show: str, buyers: int) -> None:
     room, carts = WaitingRoom(), [uuid.uuid4().hex for _ in range(buyers)]
     async with await shardbus.connect_async(settings.NODES, client_key=settings.CLIENT_KEY,
@@ -86,6 +92,8 @@ def run(office: BoxOffice, options: argparse.Namespace) -> int:
             print(sales.starts.isoformat(timespec="minutes"), show)
     elif options.command == "report":
         print_report(office)
+    elif options.command == "sales":
+        print_sales(office)
     elif options.command == "seats":
         for seat in office.seats(options.show):
             print(seat.name, seat.price, seat.status)

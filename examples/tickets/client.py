@@ -12,6 +12,7 @@ import shardbus
 from .cart import Cart, CartState
 from .next_release import OrderV2
 from .order import Order, OrderState, Status
+from .sales_ledger import Checkout, LedgerEntry
 from .show import Sales, Seat, Show, ShowState
 
 Hosted = TypeVar("Hosted")
@@ -32,6 +33,13 @@ class BoxOffice:
 
     def orders(self, status: Status) -> Iterator[shardbus.Row]:
         return self._bus.query(Order, where={"status": status}, timeout=self._timeout)
+
+    def sales(self) -> Iterator[shardbus.Row]:
+        """Yields the sales ledger's Checkout for each confirmed order, the earliest first."""
+        confirmed = {order.id for order in self.orders(Status.CONFIRMED)}
+        rows = self._bus.query(LedgerEntry, order_by="at", view_type=Checkout,
+                               timeout=self._timeout)
+        return (row for row in rows if row.id in confirmed)
 
     def buyers(self, show: str) -> Iterator[shardbus.Row]:
         """Yields the orders of a show that are paid or being paid, the largest first."""

@@ -14,8 +14,10 @@ from shardbus.testing import Cluster
 
 from . import payments
 from .cart import Cart
-from .next_release import OrderV2
+from .client import BoxOffice
+from .next_release import DroppingCart, OrderV2
 from .order import Line, Order, Status
+from .sales_ledger import LedgerEntry
 from .show import Show
 
 HOLD = timedelta(minutes=15)
@@ -129,3 +131,26 @@ def test_a_rejected_order_of_several_lines_leaves_nothing_behind() -> None:
         assert seat(cluster) == "free"
         with pytest.raises(Rejected, match="no_seats"):
             cart.ask("checkout", "card")
+
+
+def test_a_sales_ledger_that_is_added_later_catches_up() -> None:
+    with shop(Mock(side_effect=[7, payments.Declined, 8])) as cluster:
+        office, sold_at = BoxOffice(cluster.client), cluster.now
+        office.checkout("ann", "card")
+        cluster.advance(timedelta(days=1))
+        cluster.deploy([LedgerEntry, DroppingCart])
+        cluster.settle()
+        ((cart, checkout),) = office.sales()
+        assert (cart, checkout.total) == ("ann", PRICE)
+        assert abs(checkout.at - sold_at) < timedelta(hours=1)
+
+        for show in ("tosca", "aida"):
+            office.open_show(show, cluster.now + timedelta(days=30), {"A1": Decimal(20)}, 600)
+        office.choose("cleo", "aida", ["A1"])
+        cluster.entity(DroppingCart, "cleo").call.drop("aida")
+        for buyer in ("bob", "cleo"):  # Bob's card is declined
+            office.choose(buyer, "tosca", ["A1"])
+            office.checkout(buyer, "card")
+            cluster.settle()
+        assert [(row.id, row.view.total) for row in office.sales()] == [
+            ("ann", PRICE), ("cleo", 20)]
