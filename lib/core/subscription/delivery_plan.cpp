@@ -52,11 +52,12 @@ class Planner {
     return events_.empty() ? source_.committed : events_.front().revision - 1;
   }
   [[nodiscard]] bool may_be_trimmed() const {
-    return reached_ < source_.mark.intact && (source_.trims || source_.mark.overflowed);
+    return reached_ < source_.mark.intact && source_.mark.trimmed;
   }
-  [[nodiscard]] bool is_skipped() const {
+  [[nodiscard]] bool is_skipped(std::string_view notice) const {
     const std::optional<Failure>& failure = source_.mark.failure;
-    return failure && failure->skips && failure->revision == reached_ + 1;
+    return failure && failure->skips && failure->revision == reached_ + 1 &&
+           failure->notice == notice;
   }
   [[nodiscard]] Plan make(Plan::Kind kind, const Position& to = {}) const {
     const std::uint64_t generation = std::max(cursor_.generation, source_.subscription.generation);
@@ -66,9 +67,9 @@ class Planner {
   // With an `error`, the receiver or an operator has to accept it.
   [[nodiscard]] Plan jump(const Position& to, std::string_view notice, Status error = {}) const {
     Plan plan = make(Plan::Kind::jump, to);
-    if (is_skipped()) return plan;
-    if (!spec_.on_notice.empty()) plan.notice = notice;
-    if (!error && plan.notice.empty()) plan.kind = Plan::Kind::park;
+    if (is_skipped(notice)) return plan;
+    plan.notice = notice;
+    if (!error && (notice.empty() || spec_.on_notice.empty())) plan.kind = Plan::Kind::park;
     plan.error = std::move(error);
     return plan;
   }
@@ -106,19 +107,19 @@ class Planner {
   [[nodiscard]] Plan expire() const {
     return jump(
         {.revision = last_missing()}, "expired",
-        {Errc::history_expired, "the revisions " + std::to_string(reached_ + 1) + " to " +
-                                    std::to_string(last_missing()) + " were trimmed; skip them, " +
-                                    (cursor_.has_begun() ? "" : "subscribe after `oldest`, ") +
-                                    "or handle notices"});
+        {Errc::history_expired,
+         "the revisions " + std::to_string(reached_ + 1) + " to " + std::to_string(last_missing()) +
+             " were trimmed or erased; skip them, " +
+             (cursor_.has_begun() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
   }
 
   // After a notice, the receiver gets all events again. After a skip, it gets those that are newer
   // than its last one.
   Plan reset() {
     Position to = Cursor().at;
-    if (is_skipped() && cursor_.at.kind != Position::Kind::cursor) {
+    if (is_skipped("changed") && cursor_.at.kind != Position::Kind::cursor) {
       to = {.revision = source_.committed};
-    } else if (is_skipped()) {
+    } else if (is_skipped("changed")) {
       if (!progress_.search) return start_search(cursor_.at.time_ms + 1, reached_);
       to = {.revision = progress_.search->highest};
     }
@@ -137,7 +138,7 @@ class Planner {
     const store::Event& next = events_.front();
     if (!slice_.fault) return jump({.revision = next.revision}, {}, slice_.fault);
     // A patch is left from a time when the type stored states.
-    if (is_skipped() || wire::is_patch(next.data)) return jump(Position::of(next), {});
+    if (is_skipped({}) || wire::is_patch(next.data)) return jump(Position::of(next), {});
     if (next.data.size() > wire::kFollowedBytesMax) {
       return jump(Position::of(next), {},
                   {Errc::too_large, "the event has " + std::to_string(next.data.size()) +

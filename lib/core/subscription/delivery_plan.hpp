@@ -29,7 +29,6 @@ struct Source {
   const Subscription& subscription;
   const Mark& mark;
   std::uint64_t committed = 0;  // its revision when the read began
-  bool trims = false;           // otherwise only an erase removes events
 };
 
 struct Plan {
@@ -37,7 +36,7 @@ struct Plan {
     read,    // again, because the progress has changed
     probe,   // ask the receiver for its cursor
     events,  // send them
-    jump,    // have the cursor become `to`, by the handler of notices if `notice` is set
+    jump,    // have the cursor become `to`, by the handler of notices if there is one for `notice`
     park,
     rest,  // the receiver lacks nothing
   };

@@ -42,8 +42,9 @@ Cursor read_cursor(wire::Cursor& in) {
 }
 
 void write_failure(wire::Writer& out, const Failure& failure) {
-  out.array(6);
+  out.array(7);
   out.uint(failure.revision);
+  out.str(failure.notice);
   out.uint(failure.attempts);
   out.uint(failure.deaths);
   out.uint(unsigned_time(failure.time_ms));
@@ -53,8 +54,9 @@ void write_failure(wire::Writer& out, const Failure& failure) {
 
 Failure read_failure(wire::Cursor& in) {
   Failure failure;
-  wire::read_array(in, 6, [&] {
+  wire::read_array(in, 7, [&] {
     failure = {in.uint(),
+               std::string(in.text(in.remaining())),
                in.narrow<std::uint32_t>(),
                in.narrow<std::uint32_t>(),
                static_cast<std::int64_t>(in.uint()),
@@ -100,12 +102,13 @@ std::optional<Mark> Mark::decode(std::int64_t due_ms, std::string_view payload) 
   Mark mark{.number = static_cast<std::uint32_t>((due_ms - first_due(0)) / kTimesPerSubscription),
             .since_ms = due_ms % kTimesPerSubscription};
   wire::Cursor in(payload);
-  wire::read_array(in, 7, [&] {
+  wire::read_array(in, 8, [&] {
     if (in.uint() != kRowFormat) return in.fail();
     mark.receiver = in.text(wire::kTypeBytesMax);
     mark.acknowledged = in.uint();
     mark.intact = in.uint();
     mark.trim_to = in.uint();
+    mark.trimmed = in.boolean();
     mark.overflowed = in.boolean();
     if (!in.take_nil()) mark.failure = read_failure(in);
   });
@@ -122,12 +125,13 @@ store::Reminder Mark::row() const {
       first_due(number) + std::clamp<std::int64_t>(since_ms, 0, kTimesPerSubscription - 1), 0,
       "$backlog"};
   wire::Writer out(stored.payload);
-  out.array(7);
+  out.array(8);
   out.uint(kRowFormat);
   out.str(receiver);
   out.uint(acknowledged);
   out.uint(intact);
   out.uint(trim_to);
+  out.boolean(trimmed);
   out.boolean(overflowed);
   failure ? write_failure(out, *failure) : out.nil();
   return stored;
@@ -140,12 +144,13 @@ std::uint64_t Mark::trim_limit(std::uint64_t wanted, std::int64_t now_ms) const 
   return std::clamp(delivered, wanted - std::min(wanted, spared), wanted);
 }
 
-bool Mark::note_trim(std::uint64_t wanted, std::uint64_t trimmed) {
-  const std::tuple before(trim_to, intact, overflowed);
-  if (trimmed < wanted) trim_to = std::max(trim_to, wanted);
-  intact = std::max(intact, trimmed);
-  overflowed = overflowed || trimmed > acknowledged;
-  return before != std::tuple(trim_to, intact, overflowed);
+bool Mark::note_trim(std::uint64_t wanted, std::uint64_t allowed) {
+  const std::tuple before(trim_to, intact, trimmed, overflowed);
+  if (allowed < wanted) trim_to = std::max(trim_to, wanted);
+  intact = std::max(intact, allowed);
+  trimmed = trimmed || allowed > 0;
+  overflowed = overflowed || allowed > acknowledged;
+  return before != std::tuple(trim_to, intact, trimmed, overflowed);
 }
 
 std::string cursor_name(std::string_view source, std::string_view id) {

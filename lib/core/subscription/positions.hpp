@@ -30,6 +30,7 @@ struct Failure {
   friend bool operator==(const Failure&, const Failure&) = default;
 
   std::uint64_t revision = 0;
+  std::string notice{};  // its kind, unless an event has failed
   std::uint32_t attempts = 0;
   std::uint32_t deaths = 0;  // of workers, in a row
   std::int64_t time_ms = 0;  // of the last attempt; 0 if an operator wants the next one now
@@ -50,7 +51,7 @@ struct Mark {
   // How far the events may be trimmed now, at most to `wanted`.
   [[nodiscard]] std::uint64_t trim_limit(std::uint64_t wanted, std::int64_t now_ms) const;
   // Returns whether the mark has changed.
-  bool note_trim(std::uint64_t wanted, std::uint64_t trimmed);
+  bool note_trim(std::uint64_t wanted, std::uint64_t allowed);
   friend bool operator==(const Mark&, const Mark&) = default;
 
   std::string receiver{};
@@ -59,6 +60,7 @@ struct Mark {
   std::uint64_t acknowledged = 0;  // a revision; 0 if the receiver may lack any event
   std::uint64_t intact = 0;        // only an erase has removed anything after this revision
   std::uint64_t trim_to = 0;       // once the events are delivered
+  bool trimmed = false;            // a snapshot may have removed events up to `intact`
   bool overflowed = false;         // undelivered events have been trimmed
   std::optional<Failure> failure{};
 };

@@ -185,12 +185,14 @@ void Flow::read(std::uint32_t database) {
     if (alive.expired()) return;
     queues_[database].reading = false;
     --open_;
-    if (slices) sources_per_read_ = sources_like(*slices);
+    sources_per_read_ = slices ? sources_like(*slices) : 1;
+    if (!slices)
+      parts_.context.listener->log(LogLevel::warn, "subscription.stalled",
+                                   subscription_.label() + " error=" + slices.error().message());
     for (std::size_t i = 0; i < readers.size(); ++i) {
       const LanePtr lane = if_served(readers[i].first);
       if (lane == nullptr) continue;
-      slices ? on_slice(lane, readers[i].second, std::move(slices->at(i)))
-             : on_error(lane, 0, slices.error());
+      slices ? on_slice(lane, readers[i].second, std::move(slices->at(i))) : back_off(lane);
     }
   };
   dynamic_cast<JournalReader&>(*parts_.link.database(database))
@@ -201,9 +203,8 @@ void Flow::read(std::uint32_t database) {
 void Flow::on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice slice) {
   DurableShard& shard = lane->record.shard;
   if (shard.epoch != lane->epoch) return queue(lane);
-  const bool trims = shard.entities.kind.behaviour.durability.keep_events >= 0;
-  Plan plan = plan_delivery({subscription_, mark_of(*lane), committed, trims}, lane->progress,
-                            std::move(slice));
+  Plan plan =
+      plan_delivery({subscription_, mark_of(*lane), committed}, lane->progress, std::move(slice));
   if (!plan.needs_lease_check) return act(lane, committed, std::move(plan));
   std::size_t bytes = 0;
   for (const store::Event& event : plan.events) bytes += sizeof event + event.data.size();
@@ -225,7 +226,7 @@ void Flow::on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice s
 
 void Flow::act(const LanePtr& lane, std::uint64_t committed, Plan plan) {
   if (plan.kind == Plan::Kind::read) return queue(lane);
-  if (plan.kind == Plan::Kind::park) return park(lane, plan.revision, plan.error);
+  if (plan.kind == Plan::Kind::park) return park(lane, plan.revision, plan.notice, plan.error);
   if (plan.kind != Plan::Kind::rest) return send(lane, std::move(plan));
   on_progress(*lane, committed, 0);
   carry_on(lane);
@@ -255,7 +256,7 @@ void Flow::send(const LanePtr& lane, Plan plan) {
     if (!sent.events.empty()) {
       method = subscription_.spec.method;
       payload = packed_event(sent.events[i], source);
-    } else if (!sent.notice.empty()) {
+    } else if (!sent.notice.empty() && !subscription_.spec.on_notice.empty()) {
       method = subscription_.spec.on_notice;
       payload = packed_notice(sent.notice, source, sent.to.at.revision);
     }
@@ -286,7 +287,7 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
     on_progress(*lane, progress.cursor.at.revision, progress.cursor.at.time_ms);
   }
   if (round.applied == round.size.items) return carry_on(lane);
-  if (!round.reported) return on_error(lane, round.plan.revision + round.applied, round.error);
+  if (!round.reported) return on_error(lane, round);
   progress.confirm(*round.reported);
   Mark& mark = mark_of(*lane);
   mark.acknowledged = std::min(mark.acknowledged, progress.cursor.at.revision);
@@ -307,25 +308,36 @@ void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms)
 }
 
 // An error that ought to pass parks its source once it lasts, so that an operator sees it.
-// `revision` is 0 if no event is to blame.
-void Flow::on_error(const LanePtr& lane, std::uint64_t revision, const Status& error) {
-  constexpr std::uint32_t kErrorsMax = 12, kDoublingsMax = 7, kPerTimeout = 3;
-  const bool is_late = error.code() == Errc::timeout || error.code() == Errc::expired;
+void Flow::on_error(const LanePtr& lane, const Round& round) {
+  constexpr std::uint32_t kErrorsMax = 12, kTimeoutsMax = 4;
+  const Status& error = round.error;
   lane->progress.limit = 1;
-  lane->timeouts += is_late ? 1 : 0;
-  lane->errors += is_late ? kPerTimeout : 1;
+  if (error.code() == Errc::timeout || error.code() == Errc::expired) ++lane->timeouts;
   const bool passes = (runtime::is_passing(error.code()) || error.code() == Errc::no_such_type) &&
-                      error.cause() != wire::kCauseWorkerDied && lane->errors < kErrorsMax;
-  if (!passes && revision != 0) return park(lane, revision, error);
+                      error.cause() != wire::kCauseWorkerDied;
+  const bool lasts =
+      lane->errors >= kErrorsMax || std::min(lane->errors, lane->timeouts) >= kTimeoutsMax;
+  if (passes && !lasts) return back_off(lane);
+  park(lane, round.plan.revision + round.applied, round.plan.notice, error);
+}
+
+void Flow::back_off(const LanePtr& lane) {
+  constexpr std::uint32_t kDoublingsMax = 7;
   lane->stage = Lane::Stage::backing_off;
-  lane->wake_at = parts_.context.now + milliseconds(10 << std::min(lane->errors, kDoublingsMax));
+  lane->wake_at = parts_.context.now + milliseconds(10 << std::min(++lane->errors, kDoublingsMax));
   timers_.emplace(lane->wake_at, lane);
 }
 
-void Flow::park(const LanePtr& lane, std::uint64_t revision, const Status& error) {
+void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view notice,
+                const Status& error) {
   constexpr std::size_t kErrorBytesMax = 400;
   Mark& mark = mark_of(*lane);
-  if (!mark.failure || mark.failure->revision != revision) mark.failure = Failure{revision};
+  if (!mark.failure || mark.failure->revision != revision || mark.failure->notice != notice)
+    mark.failure = Failure{revision, std::string(notice)};
+  // A sweep has the mark forget how far the receiver is.
+  const Progress& progress = lane->progress;
+  if (notice.empty() && progress.confirmed)
+    mark.acknowledged = std::min(progress.cursor.at.revision, lane->record.committed_revision);
   Failure& failure = *mark.failure;
   std::string scratch;
   failure.error = wire::clean_text(error.message().substr(0, kErrorBytesMax), scratch);

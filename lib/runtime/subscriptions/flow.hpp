@@ -76,8 +76,10 @@ class Flow : public std::enable_shared_from_this<Flow> {
   void send(const LanePtr& lane, Plan plan);
   void on_round(const LanePtr& lane, const Round& round);
   void on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms);
-  void on_error(const LanePtr& lane, std::uint64_t revision, const Status& error);
-  void park(const LanePtr& lane, std::uint64_t revision, const Status& error);
+  void on_error(const LanePtr& lane, const Round& round);
+  void back_off(const LanePtr& lane);
+  void park(const LanePtr& lane, std::uint64_t revision, std::string_view notice,
+            const Status& error);
   void await_retry(const LanePtr& lane);
   void carry_on(const LanePtr& lane);
   void on_timer(const LanePtr& lane);

@@ -8,6 +8,7 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
   const std::uint64_t revision = record.stored.revision;
   Mark mark{subscription.receiver, subscription.number, parts_.now_ms(),
             subscription.sweep_from ? 0 : revision, record.is_stored() ? revision : 0};
+  mark.trimmed = record.stored.state.data != nullptr;
   put_row(parts_.table, record, mark.row());
   EntityPositions::of(record).marks.push_back({std::move(mark)});
 }

@@ -11,7 +11,8 @@ namespace {
 std::string journal_sql(const std::string& order) {
   return R"(SELECT coalesce(p.revision, 0), p.version, p.checksum, p.epoch, p.time_ms, p.data,
       e.revision, e.has_state, k.part
-    FROM unnest($1::shardbus.event_write[]) k(part, type, id, lowest, highest, most), LATERAL (
+    FROM unnest($1::shardbus.event_write[]) k(part, type, id, lowest, highest, most)
+    CROSS JOIN LATERAL (
       SELECT (state IS NOT NULL)::int::bigint AS has_state, greatest(revision, (
           SELECT revision FROM shardbus.events WHERE (type, id) = (k.type, k.id)
           ORDER BY revision DESC LIMIT 1)) AS revision, (
