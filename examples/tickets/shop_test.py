@@ -138,7 +138,7 @@ def test_a_sales_ledger_that_is_added_later_catches_up() -> None:
         office, sold_at = BoxOffice(cluster.client), cluster.now
         office.checkout("ann", "card")
         cluster.advance(timedelta(days=1))
-        cluster.deploy([LedgerEntry, DroppingCart])
+        cluster.deploy([LedgerEntry, DroppingCart, OrderV2])
         cluster.settle()
         ((cart, checkout),) = office.sales()
         assert (cart, checkout.total) == ("ann", PRICE)

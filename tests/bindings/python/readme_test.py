@@ -58,3 +58,19 @@ def test_dataclasses():
     with Cluster(classes) as cluster:
         bought = cluster.entity("checkout", "c").ask("buy", line("a"), reply_type=line)
     assert bought == line("a", 1)
+
+
+def test_subscriptions():
+    names = {"__name__": __name__}
+    page = (SOURCE / "bindings/python/docs/durability.md").read_text()
+    exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
+    exec(next(block for block in BLOCKS if "class Statement" in block), names)
+
+    class Statement(names["Statement"]):
+        def get(self):
+            return self.state
+
+    with Cluster([names["Account"], Statement]) as cluster:
+        cluster.entity("account", "ann").ask("deposit", 5)
+        cluster.settle()
+        assert cluster.entity("statement", "ann").ask("get") == [5]

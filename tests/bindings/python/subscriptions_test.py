@@ -68,7 +68,7 @@ def lines(bus: Any, receiver: str | bytes) -> list[Any]:
 
 
 def failures(cluster: Cluster) -> list[dict[str, Any]]:
-    return cluster.entity("$node", "").ask("subscriptions", None, PATIENCE)[0]["failures"]
+    return cluster.entity("$node", "").ask("parked_sources", None, PATIENCE)[0]["failures"]
 
 
 def test_an_older_form_catches_up_and_gets_the_items_of_follow(tmp_path: pathlib.Path) -> None:

@@ -53,7 +53,7 @@ await test("a subscriber catches up, and then gets new events and notices", asyn
   });
   await using cluster = await Cluster.start([payers], PATIENT);
   await pay(cluster, "ann", 1n, 2n);
-  await cluster.deploy([statements]);
+  await cluster.deploy([payers, statements]);
   await cluster.settle();
   assert.deepEqual(await lines(cluster, "ann"), ["10", "20"]);
   await pay(cluster, "ann", 3n);
