@@ -134,6 +134,10 @@ class SHARDBUS_EXPORT Context {
   void emit_bytes(std::string event) const;
   // How many events or changes of state the entity has had. An erase counts as one.
   [[nodiscard]] std::uint64_t revision() const;
+  // Stores a snapshot when this handler ends, so the handler may change the state outside `apply`
+  // after its last `emit`. The events up to the revision `trim_to` are then deleted, except those
+  // that readers still need. It needs Persistence::events, and does nothing without a saved state.
+  void snapshot(std::uint64_t trim_to = 0) const;
   // Deletes the state, events and reminders when this handler ends, and passivates the entity.
   void erase() const;
 

@@ -186,6 +186,16 @@ std::uint64_t Context::revision() const {
   return stored + environment_of(*this).result.changes.events.size();
 }
 
+void Context::snapshot(std::uint64_t trim_to) const {
+  runtime::DurableTurn& turn = writing_turn_of(*this, "snapshot()");
+  if (!turn.stores_events)
+    throw std::logic_error("snapshot() needs Persistence::events in type " + std::string(type_));
+  Changes& changes = environment_of(*this).result.changes;
+  changes.wants_snapshot = true;
+  changes.trim_to = std::max(changes.trim_to, std::min(trim_to, revision()));
+  turn.guard.object->baseline.reset();
+}
+
 void Context::erase() const {
   writing_turn_of(*this, "erase()");
   environment_of(*this).result.changes.erase = true;

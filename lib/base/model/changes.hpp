@@ -96,6 +96,7 @@ struct Changes {
   std::shared_ptr<const std::string> initial{};
   // With a snapshot: the events up to this revision are not needed, whatever `keep_events` says.
   std::uint64_t trim_to = 0;
+  bool wants_snapshot = false;  // see Context::snapshot
 };
 
 // What a backend reports of a turn. A handler that has only suspended has no outcome yet.

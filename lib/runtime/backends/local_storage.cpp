@@ -55,9 +55,9 @@ void capture_state(Entity& entity, const TypeOptions& options, const DurableTurn
   const std::uint32_t every = options.durability.snapshot_every;
   if (changes.erase) return;
   if (turn.stores_events) {
-    if (changes.events.empty()) return;
+    if (changes.events.empty() && !changes.wants_snapshot) return;
     changes.initial = std::move(turn.guard.object->initial_state);
-    if (every == 0 || behind < every) {
+    if (!changes.wants_snapshot && (every == 0 || behind < every)) {
       // The type does not ask for this snapshot, so a write does not fail for it.
       std::shared_ptr<const std::string> state;
       if (changes.initial && save_entity(entity, state).empty() && state)
@@ -75,7 +75,8 @@ void capture_state(Entity& entity, const TypeOptions& options, const DurableTurn
     if (!turn.stores_events && (last.data || behind > 0)) changes.state = nullptr;
     return;
   }
-  if (behind == 0 && last.data && *last.data == saved && last.version == changes.version) return;
+  const bool same = behind == 0 && last.data && *last.data == saved;
+  if (same && last.version == changes.version && changes.trim_to == 0) return;
   changes.state = std::make_shared<const std::string>(std::move(saved));
 }
 
