@@ -13,7 +13,7 @@ namespace shardbus::transport {
 namespace {
 
 // Also the listeners' ZAP domains.
-constexpr std::array<std::string_view, 3> kPortNames{"front", "peer", "gossip"};
+constexpr std::array<std::string_view, 5> kPortNames{"front", "peer", "gossip", "pull", "pub"};
 constexpr std::size_t kGuardFrameMax = 4096;
 constexpr int kListenerEvents =
     ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL;
@@ -42,23 +42,20 @@ std::string_view name_of_failure(std::uint32_t code) {
 
 Result<std::unique_ptr<Guard>> Guard::open(ZmqContext& context, std::uint32_t max_handshakes,
                                            LogSink log) {
-  std::unique_ptr<Guard> guard(new Guard(context.keyring(), max_handshakes, std::move(log)));
+  std::unique_ptr<Guard> guard(new Guard(context, max_handshakes, std::move(log)));
   Result<Socket> requests =
       open_socket(context, SocketKind::rep, IoThread::control, kGuardFrameMax);
   if (!requests) return requests.error();
   guard->requests_ = std::move(*requests);
   if (Status bound = try_bind(guard->requests_, "inproc://zeromq.zap.01"); !bound) return bound;
-  for (Listener& listener : guard->listeners_) {
-    Result<Socket> events =
-        open_socket(context, SocketKind::pair, IoThread::control, kGuardFrameMax);
-    if (!events) return events.error();
-    listener.events = std::move(*events);
-  }
   return guard;
 }
 
-Guard::Guard(Keyring& keyring, std::uint32_t max_handshakes, LogSink log)
-    : keyring_(keyring), max_handshakes_(max_handshakes), log_(std::move(log)) {}
+Guard::Guard(ZmqContext& context, std::uint32_t max_handshakes, LogSink log)
+    : context_(context),
+      keyring_(context.keyring()),
+      max_handshakes_(max_handshakes),
+      log_(std::move(log)) {}
 
 Guard::~Guard() {
   stopping_ = true;
@@ -67,6 +64,10 @@ Guard::~Guard() {
 }
 
 Result<Monitor> Guard::protect(Socket& listener, Port port) {
+  Result<Socket> events =
+      open_socket(context_, SocketKind::pair, IoThread::control, kGuardFrameMax);
+  if (!events) return events.error();
+  listeners_[index_of(port)].events = std::move(*events);
   if (keyed()) set_curve_server(listener, keyring_.own(), std::string(kPortNames[index_of(port)]));
   Monitor monitor = start_monitor(listener, listeners_[index_of(port)].events, kListenerEvents);
   if (monitor == nullptr) return Status(Errc::exhausted, "cannot open a socket's monitor");
@@ -82,7 +83,16 @@ void Guard::start() {
 }
 
 bool Guard::admits(Port port, std::string_view key) const {
-  return !keyed() || keyring_.is_node(key) || (port == Port::front && keyring_.is_client(key));
+  if (!keyed() || keyring_.is_node(key)) return true;
+  if (port == Port::pub) return keyring_.is_subscriber(key);
+  return (port == Port::front || port == Port::pull) && keyring_.is_client(key);
+}
+
+void Guard::note_alias(std::string alias, std::string address) {
+  constexpr std::size_t kAliasesMax = 1024;
+  const std::lock_guard lock(mutex_);
+  aliases_.emplace_front(std::move(alias), std::move(address));
+  if (aliases_.size() > kAliasesMax) aliases_.pop_back();
 }
 
 void Guard::on_first_message(const Accepted& connection, std::string_view key) {
@@ -94,8 +104,12 @@ void Guard::on_first_message(const Accepted& connection, std::string_view key) {
 
 void Guard::close_revoked() {
   const std::lock_guard lock(mutex_);
-  const auto revoked = [this](const auto& entry) { return !admits(Port::front, entry.first); };
-  if (std::erase_if(silent_, revoked) == 0) return;
+  const auto revoked = [this](const auto& entry) {
+    return !admits(subscribers_.contains(entry.first) ? Port::pub : Port::front, entry.first);
+  };
+  const bool any = std::erase_if(silent_, revoked) > 0;
+  std::erase_if(subscribers_, [this](const auto& key) { return !admits(Port::pub, key); });
+  if (!any) return;
   while (newcomers_.size() > 0) newcomers_.cut_oldest();
 }
 
@@ -123,7 +137,8 @@ bool Guard::read_events() {
   constexpr int kEventsAtOnce = 4096;  // more than a monitor can queue
   bool any = false;
   SocketEvent event;
-  for (const Port port : {Port::front, Port::peer, Port::gossip}) {
+  for (const Port port : {Port::front, Port::peer, Port::gossip, Port::pull, Port::pub}) {
+    if (!listeners_[index_of(port)].events) continue;
     for (int i = 0; i < kEventsAtOnce && read_event(listeners_[index_of(port)].events, event);
          ++i) {
       on_event(port, event);
@@ -190,18 +205,27 @@ bool Guard::answer_request() {
 bool Guard::approve(Port port, const std::string& key, const std::string& address) {
   {
     const std::lock_guard lock(mutex_);  // so that close_revoked sees it, or it sees the new keys
-    if (admits(port, key)) return ++silent_[key] > 0;
+    if (admits(port, key)) {
+      if (port == Port::pub) subscribers_.insert(key);
+      return ++silent_[key] > 0;
+    }
   }
+  const char* const lacks = port == Port::pub ? "may_not_follow" : "not_a_node_key";
   report(port, address.empty() || address.starts_with("localhost:") ? "unix" : address,
-         keyring_.is_client(key) ? "not_a_node_key" : "unknown_key", key);
+         keyring_.is_client(key) ? lacks : "unknown_key", key);
   return false;
 }
 
-void Guard::report(Port port, const std::string& address, std::string_view reason,
+void Guard::report(Port port, std::string address, std::string_view reason,
                    const std::string& key) {
   {
     const std::lock_guard lock(mutex_);
     ++counters_.auth_failures;
+    if (port == Port::pull) {
+      const auto known = std::ranges::find(
+          aliases_, address, [](auto& one) -> auto& { return one.first; });
+      address = known == aliases_.end() ? "unknown" : known->second;
+    }
   }
   const std::string text = "port=" + std::string(kPortNames[index_of(port)]) +
                            " address=" + address + " reason=" + std::string(reason) +

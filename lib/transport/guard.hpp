@@ -1,4 +1,4 @@
-// Decides who may connect to a node's three listeners: answers libzmq's ZAP requests from the
+// Decides who may connect to a node's listeners: answers libzmq's ZAP requests from the
 // keyring, and bounds the connections that have not sent a message yet.
 //
 // Threads: `open`, `protect`, `listening` and `start` on one, in this order; the rest on any. Has
@@ -8,9 +8,11 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -49,6 +51,8 @@ class Guard {
   [[nodiscard]] bool admits(Port port, std::string_view key) const;
   // A listener's owner has read the first message of a connection.
   void on_first_message(const Accepted& connection, std::string_view key);
+  // The log is to show `address` for the connection that comes from this alias; see TcpRelay.
+  void note_alias(std::string alias, std::string address);
   // After the keyring has changed: closes connections that may have a revoked key, and that the
   // listeners' owners do not know yet.
   void close_revoked();
@@ -61,29 +65,31 @@ class Guard {
     std::string_view failure;  // of the handshake whose DISCONNECTED event comes next
   };
 
-  Guard(Keyring& keyring, std::uint32_t max_handshakes, LogSink log);
+  Guard(ZmqContext& context, std::uint32_t max_handshakes, LogSink log);
   void loop();
   bool read_events();
   void on_event(Port port, const SocketEvent& event);
   void on_accepted(Port port, int descriptor);
   bool answer_request();
   bool approve(Port port, const std::string& key, const std::string& address);
-  void report(Port port, const std::string& address, std::string_view reason,
-              const std::string& key = {});
+  void report(Port port, std::string address, std::string_view reason, const std::string& key = {});
   bool is_news(const std::string& what);
 
+  ZmqContext& context_;
   Keyring& keyring_;
   const std::uint32_t max_handshakes_;
   const LogSink log_;
   Socket requests_;
-  std::array<Listener, 3> listeners_;
+  std::array<Listener, 5> listeners_;
   std::map<std::string, Time> reported_;
 
-  mutable std::mutex mutex_;  // guards the next three
+  mutable std::mutex mutex_;  // guards the next five
   Newcomers newcomers_;
   // How many approved handshakes of each key have not been followed by a message. ZAP does not say
   // which connection asks.
   std::map<std::string, std::uint64_t, std::less<>> silent_;
+  std::set<std::string> subscribers_;  // the keys that the PUB port has admitted
+  std::deque<std::pair<std::string, std::string>> aliases_;  // the latest, with their addresses
   Counters counters_;
 
   os::Wakeup wakeup_;

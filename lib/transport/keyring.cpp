@@ -36,6 +36,11 @@ bool Keyring::is_client(std::string_view key) const {
   return keys_.clients.contains(key);
 }
 
+bool Keyring::is_subscriber(std::string_view key) const {
+  const std::lock_guard lock(mutex_);
+  return keys_.subscribers.contains(key);
+}
+
 std::vector<std::string> Keyring::candidates(const std::string& address) const {
   const std::lock_guard lock(mutex_);
   std::vector<std::string> keys = keys_.nodes;

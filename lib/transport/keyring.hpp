@@ -22,6 +22,7 @@ class Keyring {
     KeyPair own;
     std::vector<std::string> nodes;
     std::set<std::string, std::less<>> clients{};
+    std::set<std::string, std::less<>> subscribers{};  // the clients that may use the PUB port
   };
   using Source = std::function<Result<Keys>()>;
 
@@ -35,6 +36,7 @@ class Keyring {
   [[nodiscard]] KeyPair own() const;
   [[nodiscard]] bool is_node(std::string_view key) const;
   [[nodiscard]] bool is_client(std::string_view key) const;
+  [[nodiscard]] bool is_subscriber(std::string_view key) const;
   // All node keys, the likeliest for the node at `address` first.
   [[nodiscard]] std::vector<std::string> candidates(const std::string& address) const;
   void remember(const std::string& address, const std::string& key);

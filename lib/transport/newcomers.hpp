@@ -10,7 +10,7 @@
 
 namespace shardbus::transport {
 
-enum class Port : std::uint8_t { front, peer, gossip };
+enum class Port : std::uint8_t { front, peer, gossip, pull, pub };
 
 class Newcomers {
  public:

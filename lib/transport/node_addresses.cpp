@@ -133,6 +133,14 @@ Status check_addresses(const NodeOptions& options) {
   return told ? Status() : told.error();
 }
 
+Result<Endpoint> listen_address(const std::string& text, Resolver& resolver) {
+  const Result<Endpoint> parsed = parse_endpoint(text);
+  if (!parsed) return parsed.error();
+  const Result<std::string> host = host_to_bind(parsed->host, resolver);
+  if (!host) return host.error();
+  return Endpoint{*host, parsed->port};
+}
+
 Result<NodeAddresses> listen_addresses(const NodeOptions& options, Resolver& resolver) {
   Endpoints all = configured(options).value();
   std::map<std::string, std::string> hosts;  // one lookup per name, as its records may rotate

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "shardbus/options.hpp"
+#include "transport/endpoint.hpp"
 #include "transport/resolver.hpp"
 
 namespace shardbus::transport {
@@ -23,6 +24,8 @@ Status check_addresses(const NodeOptions& options);
 // What to bind. A host name becomes one of its addresses that this machine has, and blocks for up
 // to 10 s. Errors: bad_address.
 Result<NodeAddresses> listen_addresses(const NodeOptions& options, Resolver& resolver);
+// The same for one further address, which need not have been checked.
+Result<Endpoint> listen_address(const std::string& text, Resolver& resolver);
 
 // What others connect to, given the addresses that were bound. Errors: invalid_argument.
 Result<NodeAddresses> advertised_addresses(const NodeOptions& options, const NodeAddresses& bound);
