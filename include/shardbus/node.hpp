@@ -10,6 +10,7 @@
 #include "shardbus/export.hpp"
 #include "shardbus/function.hpp"
 #include "shardbus/options.hpp"
+#include "shardbus/plain_ports.hpp"
 #include "shardbus/query.hpp"
 
 namespace shardbus {
@@ -27,6 +28,9 @@ class SHARDBUS_EXPORT Node {
   // Errors: bad_address, address_in_use, invalid_argument (names the option), exhausted, and
   // those of open_store and check_security.
   static Result<Node> start(NodeOptions options);
+  // The same with ports for plain ZeroMQ sockets. Host the types at once, because the PULL port is
+  // open from here on. Errors: also those of check_plain_ports.
+  static Result<Node> start_with_ports(NodeOptions options, PlainPorts ports);
   Node(Node&&) noexcept;
   Node& operator=(Node&&) noexcept;
   ~Node();
@@ -122,6 +126,7 @@ class SHARDBUS_EXPORT Node {
   Status reload_access();
   // Real addresses, after port 0 was resolved.
   [[nodiscard]] std::string listen_address() const;
+  [[nodiscard]] PlainPorts ports() const;
   [[nodiscard]] std::string name() const;
   // Hands all shards to other nodes, leaves the cluster, and stops. Accepted messages that no other
   // node can take are handled first, and open asks are awaited. Once it has no shards or is the
@@ -148,6 +153,9 @@ class SHARDBUS_EXPORT Node {
 // What Node::start checks if `testing` is enabled. Errors: invalid_argument for a real store, seeds
 // or an address beyond loopback.
 SHARDBUS_EXPORT Status check_testing(const NodeOptions& options);
+
+// What Node::start_with_ports checks before it binds. Errors: invalid_argument, naming the option.
+SHARDBUS_EXPORT Status check_plain_ports(const NodeOptions& options, const PlainPorts& ports);
 
 // Reads the file of a `file://` seed as a node would; blocks. Gives what is wrong with the entries
 // that a node would skip, or "". Errors: bad_address if the file or all of its entries are

@@ -7,7 +7,11 @@
 namespace shardbus {
 
 Result<Node> Node::start(NodeOptions options) {
-  auto core = runtime::NodeCore::start(std::move(options));
+  return start_with_ports(std::move(options), {});
+}
+
+Result<Node> Node::start_with_ports(NodeOptions options, PlainPorts ports) {
+  auto core = runtime::NodeCore::start(std::move(options), std::move(ports));
   if (!core) return core.error();
   return Node(transport::make_fork_safe<Impl>(std::move(*core)));
 }
@@ -47,6 +51,9 @@ Status Node::reload_access() {
 
 std::string Node::listen_address() const {
   return impl_->core->info().front;
+}
+PlainPorts Node::ports() const {
+  return impl_->core->ports();
 }
 std::string Node::name() const {
   return impl_->core->info().name;

@@ -80,20 +80,21 @@ bool FrontAccess::identify(FrontSession& session) {
     if (rights == nullptr) return false;
     session.rights = std::move(rights);
   }
-  session.rate = rate_of(session);
+  // A worker's replies need its credit, so that cannot be withheld.
+  session.rate =
+      session.role == wire::Role::worker ? nullptr : rate_of(session.rights.get(), session.rate);
   session.restricted = session.rights != nullptr || session.rate != nullptr;
   return true;
 }
 
-// A worker's replies need its credit, so that cannot be withheld.
-std::shared_ptr<access::RateLimit> FrontAccess::rate_of(const FrontSession& session) {
+std::shared_ptr<access::RateLimit> FrontAccess::rate_of(
+    const access::Rights* rights, const std::shared_ptr<access::RateLimit>& before) {
   const std::uint32_t usual = context_.config.client_rate;
-  const std::uint32_t rate =
-      session.rights == nullptr ? usual : session.rights->rate.value_or(usual);
-  if (rate == 0 || session.role == wire::Role::worker) return nullptr;
-  if (session.rights == nullptr)
-    return session.rate != nullptr ? session.rate : std::make_shared<access::RateLimit>(rate);
-  std::shared_ptr<access::RateLimit>& shared = rates_[session.rights->name];
+  const std::uint32_t rate = rights == nullptr ? usual : rights->rate.value_or(usual);
+  if (rate == 0) return nullptr;
+  if (rights == nullptr)
+    return before != nullptr ? before : std::make_shared<access::RateLimit>(rate);
+  std::shared_ptr<access::RateLimit>& shared = rates_[rights->name];
   if (shared == nullptr) shared = std::make_shared<access::RateLimit>(rate);
   shared->set_rate(rate);
   return shared;

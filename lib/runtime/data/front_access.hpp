@@ -33,14 +33,18 @@ class FrontAccess {
     return (!session.restricted && !context_.memory_full) || check(session, message);
   }
 
+  // These two serve the PULL port too. A client's connections share one rate. Without keys, each
+  // has its own, which is `before` if it has had one. Null: there is no limit.
+  std::shared_ptr<access::RateLimit> rate_of(const access::Rights* rights,
+                                             const std::shared_ptr<access::RateLimit>& before);
+  void note_denial(const access::Rights& rights, const std::string& why);
+
  private:
   [[nodiscard]] std::shared_ptr<const access::Rights> rights_of(std::uint32_t connection) const;
-  std::shared_ptr<access::RateLimit> rate_of(const FrontSession& session);
   std::string refuse_host(const access::Rights& rights, const std::string& type);
   bool check(FrontSession& session, const wire::Message& message);
   bool within_limits(FrontSession& session, const wire::Message& message);
   void deny(FrontSession& session, const wire::Message& message, const std::string& why);
-  void note_denial(const access::Rights& rights, const std::string& why);
 
   DataContext& context_;
   Sessions& sessions_;

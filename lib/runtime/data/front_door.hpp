@@ -47,6 +47,7 @@ class FrontDoor {
 
   // Applies new rules to the open sessions too.
   void set_policy(std::shared_ptr<const access::Policy> policy);
+  [[nodiscard]] FrontAccess& access() { return access_; }
   // No worker is taken any more.
   void refuse_workers() { refuses_workers_ = true; }
   // The node has handed over its shards. Sessions without the `close` feature get GOODBYE.

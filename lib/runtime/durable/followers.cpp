@@ -75,8 +75,9 @@ void Followers::wake(const Record& record) {
 // A cursor's own event stays too, because the next read compares it.
 std::uint64_t Followers::trim_limit(const Record& record, std::uint64_t wanted) const {
   const auto found = entities_.find({record.shard.entities.key(), record.id});
-  if (found == entities_.end()) return wanted;
-  const std::uint64_t needed = std::max<std::uint64_t>(std::ranges::min(found->second->lowest), 1);
+  std::uint64_t needed = publisher_ ? publisher_->first_needed(record) : UINT64_MAX;
+  if (found != entities_.end())
+    needed = std::clamp<std::uint64_t>(std::ranges::min(found->second->lowest), 1, needed);
   return std::clamp(needed - 1, wanted - std::min(wanted, kSparedMax), wanted);
 }
 
@@ -126,6 +127,9 @@ void Followers::sweep() {
     const bool lost = has_lost_lease(entity);
     if (!lost) queue_due(entity);
     for (const auto& reader : entity.readers) {
+      // One ask may wait for longer than two periods, and an idle entity may trim meanwhile.
+      if (reader->request.waits)
+        entity.lowest[0] = std::min(entity.lowest[0], reader->request.from.revision);
       const bool late = reader->until <= context_.now;
       if (entity.epoch == 0 && (late || !entity.shard.wanted)) {
         unleased.push_back(reader);

@@ -3,6 +3,7 @@
 
 #include <deque>
 
+#include "runtime/durable/event_publisher.hpp"
 #include "runtime/durable/leases.hpp"
 #include "wire/events_codec.hpp"
 
@@ -25,23 +26,29 @@ class Followers {
         links_(links),
         link_(link),
         table_(table),
-        leases_(leases) {}
+        leases_(leases) {
+    if (context_.config.event_sink != nullptr)
+      publisher_ = std::make_unique<EventPublisher>(context_, link);
+  }
 
   // The shard may still lack its lease. After an error, the ask has not been answered.
   Status on_ask(DurableShard& shard, const wire::Message& ask);
-  void on_committed(const Record& record) {
+  void on_committed(const Record& record, const store::EntityWrite& write) {
+    if (publisher_) publisher_->on_committed(record, write);
     if (!entities_.empty()) wake(record);
   }
   // How far the entity's events may be trimmed, at most to `wanted`, so that recent followers find
-  // their positions. They hold back no more than kSparedMax events.
+  // their positions, and the PUB port its events. They hold back no more than kSparedMax events.
   [[nodiscard]] std::uint64_t trim_limit(const Record& record, std::uint64_t wanted) const;
 
   void step() {
+    if (publisher_) publisher_->step();
     if (!entities_.empty()) advance();
   }
   [[nodiscard]] Time next_deadline() const {
-    if (entities_.empty()) return kNever;
-    return has_work() ? context_.now : next_sweep_;
+    const Time publishes = publisher_ ? publisher_->next_deadline() : kNever;
+    if (entities_.empty()) return publishes;
+    return has_work() ? context_.now : std::min(next_sweep_, publishes);
   }
 
  private:
@@ -100,6 +107,7 @@ class Followers {
   StoreLink& link_;
   DurableTable& table_;
   Leases& leases_;
+  std::unique_ptr<EventPublisher> publisher_;  // null without a PUB port
   std::map<Key, std::shared_ptr<Followed>> entities_;
   std::map<std::uint32_t, Queue> queues_;  // by database
   std::size_t open_ = 0;

@@ -9,13 +9,25 @@
 
 namespace shardbus::runtime {
 
-Status NodeAccess::load() {
+// A PUB socket cannot keep one type from a subscriber, so a key has to be allowed them all.
+transport::Keyring::Keys NodeAccess::keys_of(const security::NodeCredentials& credentials) const {
+  transport::Keyring::Keys keys = credentials.keys();
+  if (published_.empty()) return keys;
+  for (const auto& [key, rights] : credentials.policy->clients) {
+    if (std::ranges::all_of(published_, std::bind_front(&access::Rights::may_follow, rights)))
+      keys.subscribers.insert(key);
+  }
+  return keys;
+}
+
+Status NodeAccess::load(std::vector<std::string> published) {
   constexpr std::uint32_t kHandshakesWithKey = 1024;
   Result<security::NodeCredentials> loaded = security::load_credentials(options_.security);
   if (!loaded) return loaded.error();
   credentials_ = std::move(*loaded);
+  published_ = std::move(published);
   const bool keyed = credentials_.policy != nullptr;
-  if (keyed) context_.keyring().enable(credentials_.keys());
+  if (keyed) context_.keyring().enable(keys_of(credentials_));
   const std::uint32_t limit =
       options_.limits.max_handshakes.value_or(keyed ? kHandshakesWithKey : 0);
   if (!keyed && limit == 0) return {};
@@ -33,7 +45,7 @@ void NodeAccess::start(const std::vector<std::string>& endpoints) {
   if (context_.keyring().enabled()) return check_key_file();
   for (const std::string& endpoint : endpoints) {
     const Result<transport::Endpoint> parsed = transport::parse_endpoint(endpoint);
-    if (parsed && transport::is_loopback(parsed->host)) continue;
+    if (endpoint.empty() || (parsed && transport::is_loopback(parsed->host))) continue;
     return log_.write(LogLevel::warn, "security.open",
                       "NO AUTHENTICATION on " + endpoint +
                           ": anybody who reaches this node can read and change every entity and "
@@ -79,7 +91,7 @@ std::shared_ptr<const access::Policy> NodeAccess::policy() const {
   return credentials_.policy;
 }
 
-Status NodeAccess::reload(Link& link, const std::function<void()>& rekey_gossip) {
+Status NodeAccess::reload(Link& link, const std::function<void()>& rekey_others) {
   const std::lock_guard one_at_a_time(reloading_);
   if (!context_.keyring().enabled()) return {};
   const auto loaded = security::load_policy(options_.security, credentials_.own.public_key);
@@ -92,7 +104,7 @@ Status NodeAccess::reload(Link& link, const std::function<void()>& rekey_gossip)
                "the old rules stay: " + loaded.error().text());
     return loaded.error();
   }
-  const transport::Keyring::Keys keys = security::NodeCredentials{credentials_.own, *loaded}.keys();
+  const transport::Keyring::Keys keys = keys_of({credentials_.own, *loaded});
   // In one pass, so that no frame is admitted by the keyring and unknown to the policy.
   link.run_and_wait([&](DataPlane& plane) {
     {
@@ -104,7 +116,7 @@ Status NodeAccess::reload(Link& link, const std::function<void()>& rekey_gossip)
     link.close_revoked();
     plane.front().set_policy(*loaded);
   });
-  rekey_gossip();
+  rekey_others();
   check_key_file();
   log_.write(LogLevel::info, "security.reloaded",
              "node_keys=" + std::to_string(keys.nodes.size()) +

@@ -56,10 +56,11 @@ std::uint64_t start_time() {
 
 }  // namespace
 
-Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
+Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options, PlainPorts ports) {
   if (Status isolated = check_testing(options); !isolated) return isolated;
   if (options.testing.enabled) options.store.url = "memory";
   Status valid = transport::validate(options);
+  if (valid) valid = check_plain_ports(options, ports);
   if (!valid) return valid;
   options.seeds = transport::normal_seeds(options.seeds).value();
   if (options.max_state_bytes == 0)
@@ -69,15 +70,16 @@ Result<std::shared_ptr<NodeCore>> NodeCore::start(NodeOptions options) {
                   "tracing.sample_ratio is " + std::to_string(ratio) + "; allowed: 0 to 1");
   }
   if (Status free = transport::require_descriptors(kDescriptorsToStart); !free) return free;
-  auto core = transport::make_fork_safe<NodeCore>(std::move(options));
+  auto core = transport::make_fork_safe<NodeCore>(std::move(options), std::move(ports));
   Status opened = core->open();
   if (!opened) return opened;
   return core;
 }
 
-NodeCore::NodeCore(NodeOptions options)
+NodeCore::NodeCore(NodeOptions options, PlainPorts ports)
     : options_(std::move(options)),
-      log_(options_.log, "node=" + (options_.name.empty() ? options_.listen : options_.name)) {
+      log_(options_.log, "node=" + (options_.name.empty() ? options_.listen : options_.name)),
+      ports_(std::move(ports), log_) {
   test_.unix_ms = static_cast<std::int64_t>(start_time() / 1'000'000 * 1000);  // a whole second
   test_.recover = options_.testing.recover;
 }
@@ -162,15 +164,17 @@ void NodeCore::close_stores() {
 }
 
 Status NodeCore::open() {
-  if (Status loaded = access_.load(); !loaded) return loaded;
+  if (Status loaded = access_.load(ports().pub_types); !loaded) return loaded;
   std::optional<transport::GossipSockets> gossip;
   Status bound = bind(info_.front, info_.peer, info_.gossip, gossip);
+  if (bound) bound = ports_.bind(context_, access_.guard(), options_.sessions);
   if (!bound) return bound;
   info_.name = options_.name.empty() ? transport::default_node_name(info_.front) : options_.name;
   info_.incarnation = start_time();
   info_.key = node_key(info_.name, info_.incarnation);
   log_.rename("node=" + info_.name);
-  access_.start({link_->front_endpoint(), link_->peer_endpoint(), gossip->endpoint()});
+  access_.start({link_->front_endpoint(), link_->peer_endpoint(), gossip->endpoint(),
+                 ports().pull_listen, ports().pub_listen});
   if (Status stores = open_stores(); !stores) return stores;
   if (options_.workers > 0) {
     pool_ = std::make_unique<HandlerThreads>(
@@ -200,6 +204,7 @@ Status NodeCore::open() {
   control.databases = DatabasePilot::start(options_, log_);
   control.each_round = [this](Time now) {
     if (memory_.poll(now)) link_->post([] {});  // a pass, to withhold or renew credit
+    ports_.service(now);
   };
   control.may_bootstrap =
       options_.bootstrap || options_.seeds.empty() || options_.seeds.front() == info_.front;
@@ -217,6 +222,7 @@ Status NodeCore::open() {
                                            [this](const NodeInfo& self) { renew(self); });
   link_->install(make_plane(info_));
   control_->start();
+  ports_.start(*link_);
   return {};
 }
 
@@ -268,6 +274,7 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   if (options_.limits.max_memory_bytes != 0) config.memory_use = &memory_.use();
   if (options_.testing.enabled) config.test = &test_;
   access_.configure(config);
+  ports_.configure(config);
   auto plane = std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
                                            pool_.get());
   for (const auto& [type, stored] : stored_releases_)
@@ -481,7 +488,10 @@ Status NodeCore::flush(milliseconds timeout) {
 Status NodeCore::reload_access() {
   if (!may_block()) return {Errc::would_deadlock, "reload_access() inside a callback or handler"};
   if (stopped()) return fork_.stopped_error();
-  return access_.reload(*link_, [this] { control_->close_revoked(); });
+  return access_.reload(*link_, [this] {
+    control_->close_revoked();
+    ports_.close_revoked();
+  });
 }
 
 Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
@@ -518,7 +528,10 @@ std::thread NodeCore::leave_async(milliseconds deadline, UniqueFunction<void(Sta
 
 Status NodeCore::leave_by(Time deadline) {
   bool done = stopped();
-  if (!done) link_->slice_inbox();
+  if (!done) {
+    link_->slice_inbox();
+    ports_.finish_input(deadline);
+  }
   while (!done && !stopped()) {
     link_->run_and_wait([&](DataPlane& plane) {
       if (stopped()) return;
@@ -529,6 +542,7 @@ Status NodeCore::leave_by(Time deadline) {
     });
     if (!done) std::this_thread::sleep_for(GracefulStop::kStepInterval);
   }
+  if (!stopped()) ports_.finish_output(deadline);
   return halt(&graceful_);
 }
 
@@ -548,10 +562,11 @@ Status NodeCore::halt(const GracefulStop* leave) {
     (void)flush(milliseconds(500));
   if (stopped_.exchange(true)) return halted_;
   readiness_.close();
+  ports_.stop();
   if (control_ != nullptr) control_->stop();
   if (link_ != nullptr && control_ != nullptr) {
     link_->run_and_wait([&](DataPlane& plane) {
-      if (leave != nullptr) halted_ = leave->outcome(plane);
+      if (leave != nullptr) halted_ = ports_.with_losses(leave->outcome(plane));
       plane.abandon(Errc::stopped, "the node stops");
     });
   }

@@ -18,6 +18,7 @@
 #include "runtime/node/link.hpp"
 #include "runtime/node/memory_watch.hpp"
 #include "runtime/node/node_access.hpp"
+#include "runtime/node/node_ports.hpp"
 #include "runtime/node/readiness.hpp"
 #include "shardbus/entity.hpp"
 #include "shardbus/options.hpp"
@@ -30,8 +31,8 @@ namespace shardbus::runtime {
 class NodeCore final : public NodeMessenger, public std::enable_shared_from_this<NodeCore> {
  public:
   // Errors: as Node::start.
-  static Result<std::shared_ptr<NodeCore>> start(NodeOptions options);
-  explicit NodeCore(NodeOptions options);
+  static Result<std::shared_ptr<NodeCore>> start(NodeOptions options, PlainPorts ports = {});
+  explicit NodeCore(NodeOptions options, PlainPorts ports = {});
   ~NodeCore() override;
 
   Status host(EntityType type, bool may_repeat = false);
@@ -62,6 +63,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   Status reload_access();
   Status wait_ready(milliseconds timeout, std::uint32_t members) const;
   [[nodiscard]] const NodeInfo& info() const { return info_; }
+  [[nodiscard]] const PlainPorts& ports() const { return ports_.bound(); }
   Status leave(milliseconds deadline);
   // The thread keeps this node alive, and ends after `done`.
   std::thread leave_async(milliseconds deadline, UniqueFunction<void(Status)> done);
@@ -104,6 +106,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   Readiness readiness_;
   transport::ZmqContext context_;
   NodeAccess access_{options_, context_, log_};
+  NodePorts ports_;
   MemoryWatch memory_{options_.limits.max_memory_bytes, log_};
   std::unique_ptr<Link> link_;
   std::unique_ptr<ControlLoop> control_;

@@ -29,6 +29,8 @@
 
 namespace shardbus::runtime {
 
+class EventSink;
+
 inline const std::atomic<Time> kNoPulse{};
 inline const std::atomic<bool> kNoMemoryLimit{false};
 inline constexpr std::string_view kMemoryFull =
@@ -86,7 +88,8 @@ struct DataConfig {
   std::function<void(std::map<std::string, std::uint64_t>&)> add_counters = [](auto&) {};
   std::size_t large_value_bytes = std::size_t{256} << 10;  // see CommitLane
   std::size_t stored_tells_per_entity = std::size_t{1} << 17;
-  TestMode* test = nullptr;  // of a testing node, which outlives its planes
+  TestMode* test = nullptr;         // of a testing node, which outlives its planes
+  EventSink* event_sink = nullptr;  // of a node with a PUB port; likewise
 };
 
 // What the node measures besides its counters.
