@@ -44,11 +44,15 @@ std::vector<Listener> listeners_of(const shardbus::NodeOptions& node) {
   return all;
 }
 
-std::vector<Listener> with_http(std::vector<Listener> all, const DaemonOptions& options) {
+std::vector<Listener> with_optional(std::vector<Listener> all, const DaemonOptions& options) {
   if (const auto http = shardbus_tools::parse_address(options.http_listen))
     all.push_back({"http_listen", *http});
   if (const auto gateway = shardbus_tools::parse_address(options.gateway.listen))
     all.push_back({"gateway_listen", *gateway});
+  if (const auto pull = shardbus_tools::parse_address(options.ports.pull_listen))
+    all.push_back({"pull_listen", *pull});
+  if (const auto pub = shardbus_tools::parse_address(options.ports.pub_listen))
+    all.push_back({"pub_listen", *pub});
   return all;
 }
 
@@ -61,7 +65,7 @@ bool overlap(const Address& a, const Address& b) {
 
 void check_ports(const DaemonOptions& options, Problems& problems) {
   const std::vector<Listener> own = listeners_of(options.node);
-  const std::vector<Listener> all = with_http(own, options);
+  const std::vector<Listener> all = with_optional(own, options);
   if (own.size() < 3) {
     problems.push_back({"listen", "the ports after " + std::to_string(all[0].address.port) +
                                       " are for peer_listen and gossip_listen; choose one below "
@@ -152,7 +156,7 @@ std::vector<AddressProblem> check_addresses(const DaemonOptions& options) {
 
 std::vector<AddressProblem> check_listen_hosts(const DaemonOptions& options) {
   Problems problems;
-  for (const Listener& one : with_http(listeners_of(options.node), options)) {
+  for (const Listener& one : with_optional(listeners_of(options.node), options)) {
     const std::string problem = one.given ? host_problem(one.address.host) : "";
     if (!problem.empty()) problems.push_back({one.key, problem});
   }

@@ -149,11 +149,23 @@ void check_stores(Config& config) {
   const std::string& url = node.store.url;
   if (builtin.persistence != shardbus::Persistence::none && url.empty())
     refuse("builtin_persistence", "needs a store; set store to sqlite:PATH or postgresql://...");
+  if (config.options.builtin_topic && url.empty())
+    refuse("builtin_topic", "needs a store; set store to sqlite:PATH or postgresql://...");
   if (builtin.remember && url.empty() && node.remember.url.empty() &&
       !was_refused(config, "remember_store"))
     refuse("builtin_remember", "needs a store; set store, or remember_store to file:DIRECTORY");
   if (node.downing == shardbus::DowningPolicy::lease_majority && !url.starts_with("postgres"))
     refuse("downing", "lease-majority needs a PostgreSQL store; set store to postgresql://...");
+}
+
+void check_pull_and_pub(Config& config) {
+  // An option whose value was refused is not also reported as missing.
+  for (const char* key : {"store", "pub_listen", "pub_type"}) {
+    if (was_refused(config, key)) return;
+  }
+  const shardbus::Status valid =
+      shardbus::check_plain_ports(config.options.node, config.options.ports);
+  if (!valid) config.problems.push_back(valid.text());
 }
 
 void check_authentication(Config& config) {
@@ -215,6 +227,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   prepare_testing(config);
   check_together(config);
   check_stores(config);
+  check_pull_and_pub(config);
   check_authentication(config);
   return config;
 }

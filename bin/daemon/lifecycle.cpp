@@ -123,7 +123,8 @@ Exit serve(Node& node, GatewayPort& gateway, Signals& signals, ServiceManager& m
 
 // A silent database holds up the start for store_timeout, which a signal must not wait for.
 shardbus::Result<Node> start_node(const DaemonOptions& options, Signals& signals) {
-  std::packaged_task<shardbus::Result<Node>()> start([&] { return Node::start(options.node); });
+  std::packaged_task<shardbus::Result<Node>()> start(
+      [&] { return Node::start_with_ports(options.node, options.ports); });
   auto started = start.get_future();
   const Background starting([&] { start(); });
   if (const int signal = signals.wait(&starting); signal != 0) {
@@ -170,6 +171,10 @@ Exit run(Config& config) {
   if (options.builtin_types) {
     if (const Status hosted = host_builtin_types(*node, options.builtin); !hosted)
       return fail(exit_of(hosted), "built-in entity types: " + hosted.message());
+  }
+  if (options.builtin_topic) {
+    if (const Status hosted = node->host(topic_type(options.builtin, options.topic)); !hosted)
+      return fail(exit_of(hosted), "builtin_topic: " + hosted.message());
   }
   ServiceManager manager(options.node.log);
   const Hangups hangups([&] {

@@ -15,6 +15,7 @@
 #include "common/words.hpp"
 #include "daemon/gateway.hpp"
 #include "daemon/http_options.hpp"
+#include "daemon/pubsub_options.hpp"
 #include "daemon/security_options.hpp"
 #include "daemon/store_options.hpp"
 
@@ -455,9 +456,9 @@ const std::vector<Option>& option_table() {
   static const std::vector<Option> kTable = [] {
     std::vector<Option> all = identity_options();
     for (std::vector<Option>& more :
-         std::vector{placement_options(), autopilot_options(), store_options(), remember_options(),
-                     testing_options(), time_options(), http_options(), gateway_options(),
-                     security_options(), bound_options()})
+         std::vector{placement_options(), autopilot_options(), store_options(), pubsub_options(),
+                     remember_options(), testing_options(), time_options(), http_options(),
+                     gateway_options(), security_options(), bound_options()})
       all.insert(all.end(), more.begin(), more.end());
     return all;
   }();

@@ -8,10 +8,13 @@
 #include <shardbus/entity.hpp>
 #include <shardbus/gateway.hpp>
 #include <shardbus/options.hpp>
+#include <shardbus/plain_ports.hpp>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
+
+#include "daemon/topic.hpp"
 
 namespace shardbusd {
 
@@ -36,6 +39,9 @@ struct DaemonOptions {
   shardbus::GatewayOptions gateway{.listen = ""};
   shardbus::GatewayDeployment deployment{};
   std::map<std::string, std::string> otlp_resource{};
+  bool builtin_topic = false;
+  TopicRetention topic{};
+  shardbus::PlainPorts ports{};
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a

@@ -22,6 +22,9 @@ std::string ready_line(const shardbus::Node& node, const DaemonOptions& options,
   line += " cluster=" + one_line(options.node.cluster) + " pid=" + std::to_string(::getpid());
   if (!urls.http.empty()) line += " http=" + urls.http;
   if (!urls.gateway.empty()) line += " gateway=" + urls.gateway;
+  const shardbus::PlainPorts ports = node.ports();
+  if (!ports.pull_listen.empty()) line += " pull=" + ports.pull_listen;
+  if (!ports.pub_listen.empty()) line += " pub=" + ports.pub_listen;
   return line + "\n";
 }
 
