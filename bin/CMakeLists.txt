@@ -40,7 +40,7 @@ target_link_libraries(shardbusctl PRIVATE shardbus_bench_nodes shardbus_load sha
 shardbus_tool_library(shardbus_tools common/duration.cpp
                       common/process.cpp common/secrets.cpp common/words.cpp
                       $<TARGET_OBJECTS:shardbus_os>)
-shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp)
+shardbus_tool_library(shardbus_builtin_types daemon/builtin_types.cpp daemon/topic.cpp)
 shardbus_tool_library(shardbus_load ctl/bench/blocking_sender.cpp ctl/bench/callback_sender.cpp
                       ctl/bench/entities.cpp ctl/bench/flow.cpp ctl/bench/ledger.cpp
                       ctl/bench/paced_sender.cpp ctl/bench/sender.cpp ctl/bench/durable/load.cpp
@@ -60,7 +60,7 @@ shardbus_tool_library(shardbus_config daemon/address_checks.cpp daemon/command_l
                       daemon/config.cpp daemon/config_file.cpp daemon/log.cpp daemon/options.cpp
                       daemon/http_options.cpp daemon/store_options.cpp daemon/audit_log.cpp
                       daemon/security_options.cpp daemon/token_file.cpp daemon/gateway.cpp
-                      daemon/otel_environment.cpp common/address.cpp)
+                      daemon/otel_environment.cpp daemon/pubsub_options.cpp common/address.cpp)
 target_link_libraries(shardbus_config PUBLIC shardbus_tools PRIVATE tomlplusplus::tomlplusplus)
 if(TARGET shardbus::http)
   target_link_libraries(shardbus_config PUBLIC shardbus::http)

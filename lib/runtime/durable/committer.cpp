@@ -213,7 +213,7 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
     batch.shard.failures = 0;
     --record.uncommitted;
     record.committed_revision = committed.writes[i].revision;
-    parts_.followers.on_committed(record);
+    parts_.followers.on_committed(record, committed.writes[i]);
     parts_.outbox.on_committed(record, committed.writes[i].outbox);
     const Cell* const cell = batch.shard.entities.cells.find(record.id);
     if (cell == nullptr) {

@@ -202,6 +202,8 @@ std::string admin_metrics(DataPlane& plane) {
   std::vector<std::string_view> totals(kCountNames.begin(), kCountNames.end());
   totals.insert(totals.end(), {"stale_commands", "stream_repeats", "stream_gaps",
                                "poll_net_catches", "auth_failures", "handshakes_closed"});
+  totals.insert(totals.end(), {"pull_messages", "pull_bad_messages", "pull_disconnects",
+                               "pub_events", "pub_skipped", "pub_disconnects"});
   const NodeMeters& meters = plane.parts().context.meters;
   AdminWriter out;
   out.map(9);
