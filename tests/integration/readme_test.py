@@ -13,8 +13,9 @@ import subprocess
 import sys
 
 import pytest
-from daemons import BIN, SLOWER, SOURCE, Daemon, environment, free_port
+from daemons import BIN, SLOWER, SOURCE, Daemon, Process, ctl, ctl_json, environment, free_port
 from reader import Reader
+from waiting import wait_until
 
 README = (SOURCE / "README.md").read_text(encoding="utf-8")
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.S | re.M)
@@ -121,7 +122,22 @@ def check_durable_entity(text, folder):
                     worker.kill()
 
 
+def check_subscriber(text, folder):
+    """The broker and the publisher are the commands in the text before it."""
+    flags = re.search(r"`shardbusd (.*--pub-listen.*?)`", README)[1].replace(":7404", ":0")
+    publish = shlex.split(re.search(r"`shardbusctl (ask topic .*?)`", README)[1])
+    with Daemon(*flags.split(), cwd=folder) as broker:
+        address = broker.ready().address
+        with Process(sys.executable, "-uc", ADDRESS.sub(broker.fields["pub"], text)) as subscriber:
+            wait_until(lambda: ctl_json("status", node=address)["counters"]["pub_subscribers"])
+            assert ctl(*publish, node=address).stdout == "1\n"
+            assert subscriber.line() == "hello"
+
+
 def check_python(text, folder):
+    if "zmq.SUB" in text:
+        check_subscriber(text, folder)
+        return
     (check_durable_entity if "class Wallet" in text else check_raw_client)(text, folder)
 
 
