@@ -85,11 +85,14 @@ int main(int count, char** words) try {
     std::cout << shardbus::describe_as_json(telemetry::types());
     return 0;
   }
-  if (count != 3) throw std::invalid_argument("usage: telemetry STORE PORT | telemetry describe");
+  if (count != 3 && count != 5)
+    throw std::invalid_argument("usage: telemetry STORE PORT [PULL PUB] | telemetry describe");
   asio::io_context io;  // before the node, whose end completes the open calls
   shardbus::NodeOptions options{.listen = "tcp://127.0.0.1:0", .run_on_caller = false};
   options.store.url = words[1];
-  auto node = shardbus::Node::start(options).value();
+  shardbus::PlainPorts ports;
+  if (count == 5) ports = {.pull_listen = words[3], .pub_listen = words[4], .pub_types = {"site"}};
+  auto node = shardbus::Node::start_with_ports(options, ports).value();
   for (const shardbus::EntityType& type : telemetry::types()) node.host(type).check();
 
   tcp::acceptor acceptor(io, *tcp::resolver(io).resolve("127.0.0.1", words[2]).begin());

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from daemons import BIN, SOURCE, environment
+from daemons import BIN, SOURCE, Process, environment, free_port
 
 
 def run(name, *arguments, cwd=None):
@@ -125,3 +125,17 @@ def test_telemetry_keeps_its_totals_and_stops_with_a_watcher(tmp_path):
                 server.terminate()
             assert server.wait(30) == 0
             totals.close()
+
+
+def test_telemetry_takes_pushed_readings_and_feeds_a_dashboard(tmp_path):
+    pull, pub = (f"tcp://127.0.0.1:{free_port()}" for _ in range(2))
+    folder = SOURCE / "examples/telemetry"
+    with (Process(BIN / "example_telemetry", f"sqlite:{tmp_path}/a.db", "0", pull, pub) as server,
+          Process(sys.executable, folder / "dashboard.py", pub) as dashboard):
+        assert server.line().startswith("listening")
+        assert dashboard.line() == "connected"
+        subprocess.run([sys.executable, folder / "meter.py", pull, "m2", "mill", "500", "530"],
+                       check=True, timeout=60)
+        assert dashboard.line() == "'mill' {'wh': 30}"
+        server.terminate()
+        assert server.wait() == 0
