@@ -64,6 +64,9 @@ class Load {
   }
 
   [[nodiscard]] bool ended() const { return acked_ == begun_.size(); }
+  [[nodiscard]] std::size_t asks() const { return begun_.size(); }
+  // For a run that goes on after its last ack.
+  void end_now() { end_ = Clock::now(); }
 
   // Tells `run` that the timed part is over, then checks the run and prints its figures.
   void report() {

@@ -117,7 +117,7 @@ class Peer:
         name = self.name.partition("-")[0]
         folder = BUILD / name
         built = folder / "built"
-        sources = [HERE / "load.hpp", *(HERE / name).iterdir()]
+        sources = [*HERE.glob("*.hpp"), *(HERE / name).iterdir()]
         if built.exists() and built.stat().st_mtime > max(file.stat().st_mtime for file in sources):
             return folder
         folder.mkdir(parents=True, exist_ok=True)
