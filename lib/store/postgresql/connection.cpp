@@ -145,6 +145,10 @@ Rows Connection::query(const char* sql, SqlValues values) {
   return execute(sql, values, work_time(values));
 }
 
+Rows Connection::query_with_new_plan(const char* sql, SqlValues values) {
+  return execute(sql, values, work_time(values), false);
+}
+
 Rows Connection::call_with(const char* sql, std::span<const SqlValue> values) {
   const milliseconds work = work_time(values);
   std::vector<SqlValue> all(values.size() + 1, (options_.timeout + work).count() * 3 / 4);
@@ -180,17 +184,18 @@ void Connection::end_copy(std::size_t bytes) {
   check(exchange(PQputCopyEnd(handle_.get(), nullptr), work_time(bytes)).get());
 }
 
-Rows Connection::execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work) {
+Rows Connection::execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work,
+                         bool prepares) {
   const Parameters all(values);
   ResultHandle result;
-  if (const char* name = prepared_name(sql)) {
+  if (const char* name = prepares ? prepared_name(sql) : nullptr) {
     result = exchange(PQsendQueryPrepared(handle_.get(), name, all.count, all.data.data(),
                                           all.sizes.data(), all.binary.data(), 1),
                       work);
     // A transaction pooler has given us another server connection, without the statement.
     if (state_ == "26000") may_prepare_ = false;
   }
-  if (!may_prepare_) {
+  if (!prepares || !may_prepare_) {
     result = exchange(PQsendQueryParams(handle_.get(), guarded(sql).c_str(), all.count, nullptr,
                                         all.data.data(), all.sizes.data(), all.binary.data(), 1),
                       work);

@@ -56,6 +56,8 @@ class Connection {
 
   // `sql` is a literal: its address names the statement. Numbers are sent as bigint.
   Rows query(const char* sql, SqlValues values = {});
+  // For a SELECT with many lookups. A prepared one may keep a plan from when its tables were small.
+  Rows query_with_new_plan(const char* sql, SqlValues values);
   // Calls a procedure, and moves to its result. $1 is how long it may wait for a lock.
   Rows call(const char* sql, SqlValues values) { return call_with(sql, values); }
   Rows call_with(const char* sql, std::span<const SqlValue> values);
@@ -88,7 +90,8 @@ class Connection {
   [[nodiscard]] const std::string& error_state() const { return state_; }
 
  private:
-  Rows execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work);
+  Rows execute(const char* sql, const std::vector<SqlValue>& values, milliseconds work,
+               bool prepares = true);
   const char* prepared_name(const char* sql);
   [[nodiscard]] std::string guarded(std::string sql) const;
   void flush(int queued);

@@ -30,18 +30,21 @@ std::string journal_sql(const std::string& order) {
     ON place <= most AND (place <= 2 OR before <= $2::bigint) ORDER BY k.part, place)";
 }
 
-// A move leaves a copy of its rows behind.
+// A move leaves a copy of its rows behind. The inner limit spares any plan a sort of all marks.
 constexpr const char* kBacklogSql = R"(
   SELECT due_ms, id, payload, greatest(
       (SELECT revision FROM shardbus.entities WHERE (type, id) = ($1::bigint, r.id)),
       (SELECT revision FROM shardbus.events WHERE (type, id) = ($1, r.id)
        ORDER BY revision DESC LIMIT 1))
   FROM (
-    SELECT due_ms, id, payload FROM shardbus.reminders
-    WHERE type + 0 = $1::bigint AND due_ms BETWEEN $2::bigint AND $4::bigint
-      AND (due_ms > $2 OR id >= $3::bytea)
-      AND shard % 65536 NOT IN (SELECT root FROM shardbus.away WHERE type = $1)
-    ORDER BY due_ms, id LIMIT $5::bigint) r
+    WITH here AS NOT MATERIALIZED (
+      SELECT due_ms, id, payload FROM shardbus.reminders
+      WHERE type + 0 = $1::bigint AND due_ms BETWEEN $2::bigint AND $4::bigint
+        AND (due_ms > $2 OR id >= $3::bytea)
+        AND shard % 65536 NOT IN (SELECT root FROM shardbus.away WHERE type = $1))
+    SELECT * FROM here
+    WHERE due_ms <= coalesce((SELECT due_ms FROM here ORDER BY 1 OFFSET $5::bigint LIMIT 1), $4)
+    ORDER BY due_ms, id LIMIT $5) r
   ORDER BY due_ms, id)";
 
 }  // namespace
@@ -49,6 +52,7 @@ constexpr const char* kBacklogSql = R"(
 std::vector<JournalSlice> read_journal_slices(
     Connection& db, const RowTypes& row_types, const std::vector<JournalRange>& ranges,
     const std::function<std::int64_t(const std::string&)>& number_of) {
+  constexpr std::size_t kFewRanges = 4;
   static const std::string kForwards = journal_sql(""), kBackwards = journal_sql(" DESC");
   std::vector<JournalSlice> slices(ranges.size());
   for (const bool backwards : {false, true}) {
@@ -60,8 +64,10 @@ std::vector<JournalSlice> read_journal_slices(
                   range.limit});
     }
     if (wanted.empty()) continue;
-    Rows rows = db.query((backwards ? kBackwards : kForwards).c_str(),
-                         {wanted.value(), JournalRange::kBytes});
+    const char* const sql = (backwards ? kBackwards : kForwards).c_str();
+    const SqlValues values{wanted.value(), JournalRange::kBytes};
+    Rows rows =
+        ranges.size() <= kFewRanges ? db.query(sql, values) : db.query_with_new_plan(sql, values);
     while (rows.next()) {
       JournalSlice& slice = slices.at(rows.u64(8));
       slice.revision = rows.u64(6);
@@ -74,8 +80,8 @@ std::vector<JournalSlice> read_journal_slices(
 
 std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                           const BacklogQuery& query) {
-  return read_backlog_rows(
-      db.query(kBacklogSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
+  return read_backlog_rows(db.query_with_new_plan(
+      kBacklogSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
 }
 
 }  // namespace shardbus::store::postgresql

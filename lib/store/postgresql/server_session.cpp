@@ -265,7 +265,7 @@ class ServerSession final : public Session {
       return read_scan(range, db_->query("SELECT *, true FROM shardbus.scan_views($1, $2, $3, $4)",
                                          {of, range.from, range.limit, kScanBytes}));
     }
-    return read_scan(range, db_->query(kScanIdsSql, {of, range.from, range.limit}));
+    return read_scan(range, db_->query_with_new_plan(kScanIdsSql, {of, range.from, range.limit}));
   }
 
   std::vector<RememberedId> remembered(const std::string& name, std::uint32_t shard,
