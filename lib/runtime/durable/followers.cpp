@@ -208,12 +208,10 @@ void Followers::on_slice(const Read& read, JournalSlice slice) {
   if (page && request.waits) return answer(reader, wire::packed(*page));
   const Result<std::string> outcome =
       page ? Result<std::string>(wire::packed(*page)) : page.error();
-  Batch& check = table_.batch(shard);
-  check.usage.add(1, outcome ? outcome->size() : 0);
   Send send = [this, held = read.reader, outcome](bool leased) {
     if (may_go_on(*held)) answer(*held, leased ? outcome : wire::packed_repeat(held->request));
   };
-  shard.entities.output.queue.hold(check.barrier, HeldSend{std::move(send), 0});
+  table_.check_lease(shard, outcome ? outcome->size() : 0, std::move(send));
 }
 
 // The caller keeps the reader alive.
