@@ -133,6 +133,63 @@ groups:
             An outbox message on {{ $labels.node }} has waited for {{ $value | humanizeDuration }}
           runbook: lib/docs/recover/runbook.md#shardbusoutboxstalled
 
+  # The node that reports a subscription can change, and a scrape in between may find no series.
+  # These rules drop the node and look back two minutes, so that their waits do not restart then.
+  - name: shardbus-subscriptions
+    rules:
+      - alert: ShardbusSubscriptionParked
+        expr: |
+          max by (cluster, receiver, source) (
+            last_over_time(shardbus_subscription_parked_sources[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The subscription of {{ $labels.receiver }} to {{ $labels.source }}
+            has {{ $value }} parked sources
+          runbook: lib/docs/recover/runbook.md#shardbussubscriptionparked
+
+      - alert: ShardbusSubscriptionLagging
+        expr: |
+          max by (cluster, receiver, source) (
+            last_over_time(shardbus_subscription_lag_seconds[2m])) > 300
+          unless max by (cluster, receiver, source) (
+            last_over_time(shardbus_subscription_paused[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The subscription of {{ $labels.receiver }} to {{ $labels.source }}
+            is {{ $value | humanizeDuration }} behind
+          runbook: lib/docs/recover/runbook.md#shardbussubscriptionlagging
+
+      - alert: ShardbusSubscriptionPaused
+        expr: |
+          max by (cluster, receiver, source) (
+            last_over_time(shardbus_subscription_paused[2m])) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The subscription of {{ $labels.receiver }} to {{ $labels.source }}
+            has been paused for an hour
+          runbook: lib/docs/recover/runbook.md#shardbussubscriptionpaused
+
+      # Trimming spares undelivered events for 14 days, and up to 10 million for each source.
+      - alert: ShardbusSubscriptionNearRetentionLimit
+        expr: |
+          max by (cluster, receiver, source) (
+            last_over_time(shardbus_subscription_lag_seconds[2m])) > 7 * 86400
+          or max by (cluster, receiver, source) (
+            last_over_time(shardbus_subscription_backlog_events[2m])) > 5e6
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The subscription of {{ $labels.receiver }} to {{ $labels.source }}
+            may lose undelivered events to trimming if it falls further behind
+          runbook: lib/docs/recover/runbook.md#shardbussubscriptionnearretentionlimit
+
   - name: shardbus-loss
     rules:
       - alert: ShardbusStatesLost

@@ -281,3 +281,51 @@ pools at 72% and 68%, and a single busy connection:
     shardbus_store_pool_busy_seconds_total{database="0",node="b"}: 0+60x20
   fires:
     ShardbusStorePoolBusy: {node: a, database: "1"}
+
+a busy subscription has a short failure and a short delay:
+  series:
+    shardbus_subscription_backlog_events{receiver="ledger",source="account"}: 4000000
+    shardbus_subscription_lag_seconds{receiver="ledger",source="account"}: 2x5 400x10
+    shardbus_subscription_parked_sources{receiver="ledger",source="account"}: 0x8 1x5
+    shardbus_subscription_paused{receiver="ledger",source="account"}: 0
+  fires: {}
+
+a source stays parked while another node takes over the report:
+  series:
+    shardbus_subscription_parked_sources{receiver="ledger",source="account"}: 1x7 stale
+    shardbus_subscription_parked_sources{receiver="ledger",source="account",node="b"}: _x9 1x9
+  fires:
+    ShardbusSubscriptionParked: {receiver: ledger, source: account}
+
+one subscription falls behind, and another is paused for maintenance:
+  series:
+    shardbus_subscription_lag_seconds{receiver="ledger",source="account"}: 400+60x20
+    shardbus_subscription_paused{receiver="ledger",source="account"}: 0
+    shardbus_subscription_lag_seconds{receiver="index",source="account"}: 400+60x20
+    shardbus_subscription_paused{receiver="index",source="account"}: 1
+  fires:
+    ShardbusSubscriptionLagging: {receiver: ledger, source: account}
+
+a subscription has been paused for six days:
+  series:
+    shardbus_subscription_lag_seconds{receiver="ledger",source="account"}: 518400
+    shardbus_subscription_paused{receiver="ledger",source="account"}: 1
+  at: 60
+  fires:
+    ShardbusSubscriptionPaused: {receiver: ledger, source: account}
+
+a subscription has been paused for eight days:
+  series:
+    shardbus_subscription_lag_seconds{receiver="ledger",source="account"}: 691200
+    shardbus_subscription_paused{receiver="ledger",source="account"}: 1
+  at: 60
+  fires:
+    ShardbusSubscriptionPaused: {receiver: ledger, source: account}
+    ShardbusSubscriptionNearRetentionLimit: {receiver: ledger, source: account}
+
+six million events are undelivered:
+  series:
+    shardbus_subscription_lag_seconds{receiver="ledger",source="account"}: 200
+    shardbus_subscription_backlog_events{receiver="ledger",source="account"}: 6000000
+  fires:
+    ShardbusSubscriptionNearRetentionLimit: {receiver: ledger, source: account}

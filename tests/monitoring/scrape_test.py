@@ -12,6 +12,7 @@ import pytest
 import shardbus
 import yaml
 from daemons import ctl_json, free_port
+from failing_ledger import Account, Ledger
 from http_cluster import fetch, three_nodes, traffic
 from postgres import Postgres
 from raw_peer import ask_once, wait_until
@@ -72,7 +73,8 @@ def nodes():
     with (Postgres() as database,
           three_nodes("--cluster", "shop", "--workers", "1", "--store", database.url) as nodes):
         rates = {b"front-page": 3000, **{b"cart-%d" % number: 2 for number in range(100)}}
-        with traffic(nodes["a"].address, rates), shardbus.Worker(nodes["b"].address, [Till]) as bus:
+        with (traffic(nodes["a"].address, rates),
+              shardbus.Worker(nodes["b"].address, [Till, Account, Ledger]) as bus):
             with pytest.raises(shardbus.HandlerFailed):
                 bus.entity("till", "t").ask("pay")
             yield nodes
@@ -118,6 +120,7 @@ def test_queries_use_only_exported_metrics(prometheus):
     queries = [rule["expr"] for rule in RULES.values()] + sum(PANELS.values(), [])
     queries += [variable["query"] for variable in DASHBOARD["templating"]["list"]]
     used = set(re.findall(r"shardbus_\w+", " ".join(queries)))
+    wait_until(lambda: prometheus.query("shardbus_subscription_paused"), "a subscription's report")
     assert used - set(prometheus.api("label/__name__/values")) == set()
 
 
