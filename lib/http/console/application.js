@@ -1,5 +1,6 @@
 // The members' reports on workers and handlers, joined into one view of the cluster.
 
+import { distinct } from "./subscription_report.js";
 import { byName, showName } from "./text.js";
 
 /** @import {Report} from "./survey.js" */
@@ -47,6 +48,7 @@ export function joinReports(members, reports) {
     workers: current.flatMap(({ node, workers }) => workers.map((one) => ({ ...one, node }))),
     waiting: current.flatMap((one) => one.waiting),
     failures: joinFailures(current.flatMap((one) => one.failures)),
+    subscriptions: distinct(current.flatMap((one) => one.subscriptions ?? [])),
     lettersMade: current.reduce((sum, one) => sum + one.dead_letters, 0),
     outboxAge: ages.length > 0 ? Math.max(...ages) : undefined,
   };

@@ -17,6 +17,7 @@ import { ReleasesPanel } from "./releases.js";
 import { ShardMapPanel } from "./shard_map.js";
 import { SkewPanels } from "./skew.js";
 import { StorePanel } from "./store.js";
+import { SubscriptionsPanel } from "./subscriptions.js";
 import { showSummary } from "./summary.js";
 import { followTheme } from "./theme.js";
 import { WorkersPanel } from "./workers.js";
@@ -43,6 +44,7 @@ const panels = [
   new MethodsPanel(),
   new FailuresPanel(),
   new DeadLettersPanel(cluster.letters, lookup.open.bind(lookup)),
+  new SubscriptionsPanel(poller, cluster, lookup.open.bind(lookup)),
   new MembersPanel(),
   new MovesPanel(showShard),
   new StorePanel(),

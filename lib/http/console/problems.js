@@ -2,6 +2,7 @@
 
 import { handlerOf } from "./application.js";
 import { duration, number, plural, some } from "./format.js";
+import { subscriptionProblems } from "./subscription_report.js";
 import { showName, showText } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
@@ -36,6 +37,7 @@ export function* problemsOf({ unhosted, survey, application, letters }) {
       `for a worker: ${some([...reasons])}.`;
     yield { topic: "waiting", tone: "bad", text };
   }
+  yield* subscriptionProblems(application.subscriptions);
   const failing = failures.filter((one) => one.ago_ms < RECENT_FAILURE_MS).map(handlerOf);
   if (failing.length > 0) {
     const text = `Handlers failed in the last minute: ${some(failing)}.`;

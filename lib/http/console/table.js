@@ -9,7 +9,8 @@ import { KeyedList, create, setAttributes, setText } from "./dom.js";
  * @typedef {object} Column
  * @property {string} title
  * @property {(row: Row) => string} text
- * @property {"number" | "id" | "clip" | "prose" | "lines" | "bar" | "badge"} [kind] A CSS class.
+ * @property {"number" | "id" | "clip" | "prose" | "lines" | "bar" | "badge" | "command"} [kind]
+ *   A CSS class. A command is selected when it gets the focus, so that it can be copied.
  * @property {(row: Row) => string} [hint] The tooltip; by default the text, if it may be clipped.
  * @property {(row: Row) => Tone} [tone]
  * @property {(row: Row) => number} [part] The length of the bar, 0 to 1.
@@ -23,6 +24,10 @@ import { KeyedList, create, setAttributes, setText } from "./dom.js";
 function buildCell({ text, kind, hint, tone, part, action }) {
   const content = action ? create("button", { type: "button", class: "link" }) : create("span");
   if (tone && kind !== "badge") content.classList.add("state");
+  if (kind === "command") {
+    content.tabIndex = 0;
+    content.onfocus = () => getSelection()?.selectAllChildren(content);
+  }
   const tooltip = hint ?? (kind === "id" || kind === "clip" ? text : undefined);
   const show = (/** @type {Row} */ row) => {
     setText(content, text(row));

@@ -52,7 +52,8 @@
  *   types: {type: Bytes, version: number | null, shards: number}[]}} Worker
  * @typedef {{workers: Worker[], unhosted: Bytes[], failures: unknown[], dead_letters: number,
  *   waiting: {type: Bytes, entities: number, why: Bytes, needs?: Bytes, release?: number | null}[],
- *   outbox_oldest_ms: number | null, methods?: MethodLoad[]}} Workers
+ *   outbox_oldest_ms: number | null, methods?: MethodLoad[],
+ *   subscriptions?: Subscription[]}} Workers
  * @typedef {{type: Bytes, method: Bytes, calls: number, wait_seconds: number,
  *   slot_seconds: number, refusals: number}} MethodLoad
  * @typedef {{type: Bytes, method: Bytes, count: number, ago_ms: number,
@@ -70,11 +71,16 @@
  * @typedef {{type: Bytes, stored: boolean, releases: Release[],
  *   waiting: {needs: Bytes, number: number | null, entities: number}[]}} TypeReleases
  *
+ * @typedef {{id: Bytes, revision: number, attempts: number, error: Bytes}} ParkedSource
+ * @typedef {{receiver: Bytes, source: Bytes, method: Bytes, state: string, sources: number,
+ *   events: number, lag_ms: number, more: boolean, parked: number,
+ *   failures: ParkedSource[]}} Subscription
+ *
  * @typedef {{status: Status, members: Member[], owners: Owners, traffic: Traffic, moves: Moves,
  *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity, state: Stored,
  *   workers: Workers, failures: Failure[], dead_letters: LetterPage, latency: Latency[],
  *   access: {admin: boolean}, database_plan: Moves["databases"], entities: EntityPage,
- *   releases: {types: TypeReleases[]}}} Replies
+ *   releases: {types: TypeReleases[]}, subscriptions: Subscription[]}} Replies
  */
 
 export {};

@@ -1,0 +1,82 @@
+"""The console shows a failing subscription, and its commands work in a shell."""
+
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+from browser import Browser
+from daemons import BIN, PATIENCE, environment
+from failing_ledger import parked_ledger, wait_for_parked
+from failing_shop import ADMIN_TOKEN, SECRET_SHOWN, token_flags
+from selenium.webdriver.common.keys import Keys
+
+IDS: list[str | bytes] = [
+    "ann smith", "<img src=x>", "it's", "$(echo x) *", "--help", "++", "pause", "[a,b]",
+    " a  b\\x41\n", "zo\u00eb\u202e", b"\xffa"]
+
+
+def open_panel(browser: Browser, node: Any) -> None:
+    browser.open(node.daemon.fields["http"].replace("//", f"//anyone:{ADMIN_TOKEN}@"))
+    browser.wait_for_row("#workers", Node="a")
+    browser.find("nav [href='#subscriptions']").click()
+
+
+def paste(node: Any, command: str) -> None:
+    done = subprocess.run(["/bin/bash", "-c", command], stdin=subprocess.DEVNULL, text=True,
+                          env=environment(PATH=str(BIN), SHARDBUS_NODE=node.address),
+                          capture_output=True, timeout=PATIENCE, check=False)
+    assert done.returncode == 0 and "of ledger to account" in done.stdout, done
+
+
+def test_parked_sources_stay_text_and_their_commands_work(browser: Browser, tmp_path: Path) -> None:
+    with parked_ledger([*IDS, "pause\0x"], *token_flags(tmp_path)) as (node, _):
+        open_panel(browser, node)
+        row = browser.wait_for_row("#parked", Source="account/<img src=x>", Revision="2")
+        assert SECRET_SHOWN in row["Error"]
+        assert browser.run("return document.querySelector('main img')") is None
+        browser.wait_for_row("#subscriptions", Receiver="ledger", Source="account",
+                             Method="record", Parked="12", **{"Waiting events": "24"})
+        rows = {row["Source"]: row for row in browser.table("#parked")}
+        assert "zero byte" in rows.pop(r"account/pause\x00x")["Give the event up"]
+        browser.find("#parked button").send_keys(Keys.TAB)
+        selected = browser.run("return getSelection().toString()")
+        assert selected == browser.table("#parked")[0]["Retry now"]
+        paste(node, selected)
+        for row in rows.values():
+            paste(node, row["Give the event up"])
+        wait_for_parked(node, 1)
+        assert browser.messages() == []
+
+
+@pytest.mark.full
+def test_a_pause_and_a_missing_receiver_are_shown(browser: Browser, tmp_path: Path) -> None:
+    ids: list[str | bytes] = [f"a{number}" for number in range(21)]
+    with parked_ledger(ids, *token_flags(tmp_path)) as (node, worker):
+        open_panel(browser, node)
+        browser.wait_for_text("#parked", "Parked sources (20 of 21)")
+        paste(node, browser.wait_for_row("#subscriptions", State="running")["Pause or resume"])
+        browser.wait_for_text("#notices", "The subscription of ledger to account is paused.")
+        row = browser.wait_for_row("#subscriptions", State="paused")
+        paste(node, row["Pause or resume"])
+        paste(node, row["Deliver all again"] + " --yes")
+        worker.stop()
+        browser.wait_for_row("#subscriptions", State="no_receiver")
+        browser.wait_for_text("#notices", "cannot deliver (no running release declares it)")
+        assert browser.messages() == []
+
+
+@pytest.mark.full
+def test_the_banner_needs_no_query_and_errors_need_the_admin_token(browser: Browser) -> None:
+    with parked_ledger(["ann"]) as (node, _):
+        browser.open(node.daemon.fields["http"])
+        browser.wait_for_text("#notices", "of ledger to account has 1 parked source.")
+        browser.wait_for_refresh()
+        assert [url for _, url in browser.requests() if "api/subscriptions" in url] == []
+        browser.find("nav [href='#subscriptions']").click()
+        browser.wait_for_text("#subscriptions", "As of")
+        assert "need the admin token" in browser.text("#parked")
+        assert browser.table("#parked") == [] and "card-" not in browser.text("body")
+        node.ctl_json("subscriptions", "skip", "ledger", "account", "ann", "2")
+        browser.wait(lambda: "parked source" not in browser.text("body").lower(), "no problem")
+        assert browser.messages() == []
