@@ -203,13 +203,15 @@ def test_the_keyboard_reaches_and_works_every_control(page):
     page.find("#pause").send_keys(Keys.SPACE)
     assert page.text("#connection") == "Paused"
     controls = page.run("return [...document.querySelectorAll('a, button, input, select, "
-                        "[tabindex]')].filter((one) => one.checkVisibility() && "
+                        "textarea, [tabindex]')].filter((one) => one.checkVisibility() && "
                         "!one.closest('tbody') && (one.type !== 'radio' || one.checked))")
     page.run("window.reached = []; addEventListener('focusin', ({target}) => "
              "getComputedStyle(target).outlineStyle !== 'none' && reached.push(target));"
              "document.querySelector('nav a').focus()")
-    page.press(Keys.TAB * (len(controls) + 2 * len(page.table("#keys"))))
-    assert set(controls) <= set(page.run("return reached"))
+    in_rows = page.run("return document.querySelectorAll('tbody :is(button, [tabindex])').length")
+    page.press(Keys.TAB * (len(controls) + in_rows))
+    reached = page.run("return reached")
+    assert [one.get_attribute("outerHTML") for one in controls if one not in reached] == []
     page.find("#pause").send_keys(Keys.ENTER)
     assert page.text("#connection") == "Live"
 
