@@ -6,7 +6,8 @@ namespace shardbus::store::postgresql {
 namespace {
 
 // Like every write, it locks `leases` first, so that a cut-over does not miss it. A move that is
-// still copying needs the outbox of its copy, because a purge leaves the source's alone.
+// still copying needs the outbox and cursors of its copy, because a purge leaves the source's
+// alone.
 constexpr const char* kScrubSql = R"(
   WITH locked AS (SELECT FROM shardbus.leases WHERE false FOR KEY SHARE),
   outdated AS (
@@ -15,7 +16,9 @@ constexpr const char* kScrubSql = R"(
   events AS (DELETE FROM shardbus.events WHERE (type, id) = ($3, $4) AND revision <= $5),
   views AS (DELETE FROM shardbus.view_rows WHERE (type, id) = ($3, $4) AND EXISTS (TABLE outdated)),
   reminders AS (
-    DELETE FROM shardbus.reminders WHERE (type, id) = ($3, $4) AND EXISTS (TABLE outdated)),
+    DELETE FROM shardbus.reminders WHERE (type, id) = ($3, $4) AND EXISTS (TABLE outdated)
+      AND (due_ms < $8::bigint
+        OR NOT EXISTS (SELECT FROM shardbus.away WHERE type = $3 AND arriving))),
   outbox AS (
     DELETE FROM shardbus.outbox WHERE (type, id) = ($3, $4) AND EXISTS (TABLE outdated)
       AND NOT EXISTS (SELECT FROM shardbus.away WHERE type = $3 AND arriving)),
@@ -48,7 +51,7 @@ Scrubbed scrub_entity(Connection& db, const std::string& cluster, std::int64_t t
   const auto end_grace = [](Connection* of) { of->set_grace({}); };
   const std::unique_ptr<Connection, decltype(end_grace)> patient(&db, end_grace);
   Rows counts = db.query(kScrubSql, {cluster, what.entity.type, type, what.entity.id, what.revision,
-                                     Errc::reply_evicted, purged});
+                                     Errc::reply_evicted, purged, kPositionRowsFrom});
   counts.next();
   return {counts.u64(0), counts.u64(1)};
 }
