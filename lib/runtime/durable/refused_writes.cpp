@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "runtime/calls/fingerprint.hpp"
 #include "wire/text.hpp"
 
 namespace shardbus::runtime {
@@ -75,8 +76,11 @@ bool RefusedWrites::roll_back(Batch& batch, const Status& error) {
     if (call != nullptr && (*call)->writes) writers.push_back(call->get());
   }
   for (const Call* const call : writers) {
-    if (!call->is_tell && !call->operation.empty())
+    if (!call->is_tell && !call->operation.empty()) {
       suspect(*call, writers.size() == 1 && call->from_outbox ? why : "");
+    } else if (call->from_outbox) {
+      suspect(*call, {});  // the event of a subscription is tried until it fits
+    }
   }
   if (writers.empty() && shard.entities.kind.owes_hooks)
     entities_.faults.note_loss(shard.entities, "the database refused what a deactivation hook of " +
@@ -131,7 +135,9 @@ void RefusedWrites::fail(const DurableShard& shard, Held outputs, const Call* cu
 
 void RefusedWrites::suspect(const Call& call, std::string verdict) {
   constexpr std::size_t kSuspectsMax = 16384;
-  const std::uint64_t key = suspect_key(call.shard, call.entity, call.operation);
+  const std::uint64_t key = call.operation.empty()
+                                ? call.fingerprint
+                                : suspect_key(call.shard, call.entity, call.operation);
   if (suspects_.insert_or_assign(key, std::move(verdict)).second) oldest_first_.push_back(key);
   if (oldest_first_.size() <= kSuspectsMax) return;
   suspects_.erase(oldest_first_.front());
@@ -140,7 +146,9 @@ void RefusedWrites::suspect(const Call& call, std::string verdict) {
 
 bool RefusedWrites::examine(Record& record, Work& work, const Letter& letter) {
   auto found = suspects_.end();
-  if (letter.traits.has_operation) {
+  if (letter.traits.event) {
+    found = suspects_.find(fingerprint_of(letter.message(), FingerprintBy::bytes));
+  } else if (letter.traits.has_operation) {
     const wire::Headers headers = wire::parse_headers(letter.message().headers);
     found = suspects_.find(suspect_key(work.shard->key(), record.id, *headers.operation));
     if (found != suspects_.end() && !found->second.empty() && letter.traits.outbox &&

@@ -1,4 +1,5 @@
 #include "runtime/durable/turn_recorder.hpp"
+#include "runtime/calls/fingerprint.hpp"
 #include "runtime/entity/turn_work.hpp"
 #include "runtime/views/view_json.hpp"
 #include "wire/patch.hpp"
@@ -312,6 +313,8 @@ void TurnRecorder::apply_event(Record& record, Turn& turn, TurnResult& result) {
     return roll_back(record, turn, result, {Errc::overloaded, "an earlier event has failed"});
   apply(record, turn, result.changes);
   parts_.calls.set_reply(*letter.call, {});
+  // RefusedWrites knows it by that, as it has no operation id.
+  letter.call->fingerprint = fingerprint_of(letter.message(), FingerprintBy::bytes);
 }
 
 void TurnRecorder::write_entity(Record& record, Changes& changes) {
