@@ -249,6 +249,14 @@ std::vector<Event> MemoryDatabase::events(const EntityKey& key, std::uint64_t af
 
 std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
   std::vector<BacklogRow> page;
+  if (query.every_entity) {
+    const auto& all = type_of(query.type).entities;
+    for (auto at = all.lower_bound(query.from_id); at != all.end() && page.size() < query.limit;
+         ++at) {
+      if (at->second.revision > 0) page.push_back({0, at->first, {}});
+    }
+    return page;
+  }
   for (const std::string& id : type_of(query.type).scheduled) {
     const MemoryEntity& entity = entity_of(query.type, id);
     for (const auto& [name, placed] : entity.reminders) {

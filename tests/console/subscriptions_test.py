@@ -12,7 +12,7 @@ from failing_shop import ADMIN_TOKEN, SECRET_SHOWN, token_flags
 from selenium.webdriver.common.keys import Keys
 
 IDS: list[str | bytes] = [
-    "ann smith", "<img src=x>", "it's", "$(echo x) *", "--help", "++", "pause", "[a,b]",
+    "", "ann smith", "<img src=x>", "it's", "$(echo x) *", "--help", "++", "pause", "[a,b]",
     " a  b\\x41\n", "zo\u00eb\u202e", b"\xffa"]
 
 
@@ -36,7 +36,7 @@ def test_parked_sources_stay_text_and_their_commands_work(browser: Browser, tmp_
         assert SECRET_SHOWN in row["Error"]
         assert browser.run("return document.querySelector('main img')") is None
         browser.wait_for_row("#subscriptions", Receiver="ledger", Source="account",
-                             Method="record", Parked="12", **{"Waiting events": "24"})
+                             Method="record", Parked="13", **{"Waiting events": "26"})
         rows = {row["Source"]: row for row in browser.table("#parked")}
         assert "zero byte" in rows.pop(r"account/pause\x00x")["Give the event up"]
         browser.find("#parked button").send_keys(Keys.TAB)

@@ -75,8 +75,9 @@ class Database::Audited final : public store::MemoryDatabase {
     return outcomes;
   }
 
-  store::ScanPage scan(const store::Scan& range) override {
-    return owner_.config_.breaks.sweep_skipped ? store::ScanPage() : MemoryDatabase::scan(range);
+  std::vector<BacklogRow> backlog(const BacklogQuery& query) override {
+    if (query.every_entity && owner_.config_.breaks.sweep_skipped) return {};
+    return MemoryDatabase::backlog(query);
   }
 
  private:

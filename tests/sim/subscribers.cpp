@@ -151,11 +151,13 @@ void Subscribers::command(const std::string& source, const char* action, const s
                           std::uint64_t revision) {
   std::string request;
   wire::Writer out(request);
-  out.map(5);
-  for (const std::string_view text : {"receiver", kMirror, "source", source.c_str(), "action",
-                                      action, "id", id.c_str(), "revision"})
+  out.map(id.empty() ? 3 : 5);
+  for (const char* text : {"receiver", kMirror, "source", source.c_str(), "action", action})
     out.str(text);
-  out.uint(revision);
+  if (!id.empty()) {
+    for (const char* text : {"id", id.c_str(), "revision"}) out.str(text);
+    out.uint(revision);
+  }
   world_.call_from(random_.next(), [this, request, action](Caller& via) {
     via.ask({"$node", "", "change_subscription", request}, milliseconds(3000),
             [this, action](const ReplyView& reply) {

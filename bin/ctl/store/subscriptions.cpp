@@ -24,6 +24,8 @@ struct SubscriptionArguments {
 };
 
 struct SubscriptionAction {
+  [[nodiscard]] bool takes_id() const { return name == "retry" || name == "skip"; }
+
   std::string_view name;
   const char* help;
   const char* done;
@@ -63,12 +65,15 @@ Json subscriptions_of(Session& session) {
 
 std::string render_parked(const Json& row, const Json& failure) {
   const std::string revision = failure.at("revision").dump();
-  const std::string source = shell_word(row.at("source").get<std::string>()) + " " +
-                             shell_word(bytes_of_id(failure.at("id")));
-  return "\n" + source + " is parked at revision " + revision + " (attempt " +
-         failure.at("attempts").dump() + "): " + printable(failure.at("error").get<std::string>()) +
-         "\n  to give that event up: shardbusctl subscriptions skip " +
-         shell_word(row.at("receiver").get<std::string>()) + " " + source + " " + revision + "\n";
+  const std::string id = bytes_of_id(failure.at("id"));
+  const std::string source = shell_word(row.at("source").get<std::string>()) + " " + shell_word(id);
+  std::string text = "\n" + source + " is parked at revision " + revision + " (attempt " +
+                     failure.at("attempts").dump() +
+                     "): " + printable(failure.at("error").get<std::string>()) + "\n";
+  if (id.find('\0') != std::string::npos) return text;  // no argument can hold it
+  return text + "  to give that event up: shardbusctl subscriptions skip " +
+         (id.starts_with('-') ? "-- " : "") + shell_word(row.at("receiver").get<std::string>()) +
+         " " + source + " " + revision + "\n";
 }
 
 std::string render_subscriptions(const Json& all) {
@@ -97,7 +102,7 @@ void change_subscription(const Globals& globals, const SubscriptionAction& actio
   Json request{{"receiver", id_json(given.receiver)},
                {"source", id_json(given.source)},
                {"action", action.name}};
-  if (!given.id.empty()) request["id"] = id_json(given.id);
+  if (action.takes_id()) request["id"] = id_json(given.id);
   if (given.revision != 0) request["revision"] = given.revision;
   Session(globals).ask_node("", "change_subscription", request);
   print(globals, request, [&](const Json&) { return action.done + (" " + given.name()) + "\n"; });
@@ -148,8 +153,7 @@ void add_subscriptions(CLI::App& app, const Globals& globals) {
       .callback([&globals, given] { await_subscription(globals, *given); });
   for (const SubscriptionAction& action : kSubscriptionActions) {
     CLI::App& command = add_for_subscription(parent, action.name, action.help, *given);
-    if (action.name == "retry" || action.name == "skip")
-      command.add_option("id", given->id, "The parked source.")->required();
+    if (action.takes_id()) command.add_option("id", given->id, "The parked source.")->required();
     if (action.name == "skip")
       command.add_option("revision", given->revision, "The event, as listed.")->required();
     if (action.risk != nullptr) command.add_flag("--yes", given->yes, "Do not ask first.");

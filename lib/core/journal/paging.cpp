@@ -11,9 +11,9 @@ namespace {
 using PositionKind = wire::EventPosition::Kind;
 
 Status expired_at(std::uint64_t revision) {
-  return {Errc::history_expired,
-          "revision " + std::to_string(revision) +
-              " was trimmed or erased; start again after `oldest`, or from the entity's state"};
+  return {Errc::history_expired, "revision " + std::to_string(revision) +
+                                     " was trimmed or erased; start again after `oldest` or a "
+                                     "later revision, or from the entity's state"};
 }
 
 Status changed_because(const std::string& why) {

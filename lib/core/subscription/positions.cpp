@@ -141,7 +141,8 @@ store::Reminder Mark::row() const {
 std::uint64_t Mark::trim_limit(std::uint64_t wanted, std::int64_t now_ms) const {
   const std::uint64_t spared = now_ms - since_ms > kSparedFor.count() ? 0 : kSparedMax;
   const std::uint64_t delivered = std::max<std::uint64_t>(acknowledged, 1) - 1;
-  return std::clamp(delivered, wanted - std::min(wanted, spared), wanted);
+  return std::min(std::clamp(delivered, wanted - std::min(wanted, spared), wanted),
+                  intact + kTrimStep);
 }
 
 bool Mark::note_trim(std::uint64_t wanted, std::uint64_t allowed) {

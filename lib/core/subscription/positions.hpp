@@ -42,6 +42,7 @@ struct Failure {
 // first of them.
 struct Mark {
   static constexpr std::uint64_t kSparedMax = 10'000'000;
+  static constexpr std::uint64_t kTrimStep = 16384;  // so that a long backlog stalls no commit
   static constexpr milliseconds kSparedFor = std::chrono::days(14);
 
   static std::optional<Mark> decode(std::int64_t due_ms, std::string_view payload);

@@ -8,7 +8,8 @@ namespace shardbus::subscription {
 namespace {
 
 constexpr std::uint32_t kRoundMax = 256;
-// A mark's progress is stored this often, and it stays this long for further events.
+constexpr std::size_t kLingeringMax = Flow::kLanesMax * 3 / 8;
+// A mark stays this long for further events, and its progress is stored half as often.
 constexpr Duration kMarkPeriod = milliseconds(1500);
 
 std::shared_ptr<Lane> if_served(const std::weak_ptr<Lane>& weak) {
@@ -43,6 +44,7 @@ struct Flow::Round {
   std::weak_ptr<Lane> lane;
   Plan plan;
   Time began;
+  bool is_slow = false;
   runtime::Usage size{std::max<std::size_t>(plan.events.size(), 1)};
   std::size_t unanswered = size.items;
   std::size_t applied = size.items;
@@ -61,13 +63,23 @@ std::size_t Flow::queued() const {
 }
 
 // A receiver of many sources gets no longer a mailbox than any other.
-std::size_t Flow::room() const {
+std::size_t Flow::window() const {
   const SubscriptionSpec& spec = subscription_.spec;
   const std::size_t receivers = spec.to ? 1 : spec.buckets;
-  const std::size_t most =
-      std::min(parts_.window(), receivers == 0 ? SIZE_MAX : receivers * kRoundMax);
+  return std::min(parts_.window(), receivers == 0 ? SIZE_MAX : receivers * kRoundMax);
+}
+
+std::size_t Flow::room() const {
   if (in_flight_.bytes > parts_.context.config.buffered_bytes / 4) return 0;
-  return most - std::min(most, in_flight_.items);
+  return window() - std::min(window(), in_flight_.items);
+}
+
+// Receivers that hang get half of the window. And until the node has read the registry under a new
+// lease, this flow may be outdated.
+bool Flow::must_wait(const Lane& lane) const {
+  const DurableShard& shard = lane.record.shard;
+  if (!shard.knows_releases) (void)parts_.entities.table.durable()->check(shard.entities);
+  return !shard.knows_releases || (lane.timeouts > 0 && slow_in_flight_ > window() / 2);
 }
 
 bool Flow::may_read(std::uint32_t database, const Queue& queue) const {
@@ -104,7 +116,8 @@ void Flow::wake(Record& record, bool was_written) {
     marked->lane->lingers = was_written && parts_.context.config.test == nullptr;
   }
   const LanePtr lane = marked->lane;
-  if (is_new) return is_due(marked->mark) ? queue(lane) : await_retry(lane);
+  if (was_written && lane->lingers) pacer_.on_written(parts_.context.now);
+  if (is_new) return is_due(marked->mark) ? pace(lane) : await_retry(lane);
   if (lane->stage == Lane::Stage::idle) carry_on(lane);
 }
 
@@ -124,6 +137,15 @@ void Flow::queue(const LanePtr& lane) {
   queues_[lane->record.shard.database].lanes.push_back(lane);
 }
 
+void Flow::pace(const LanePtr& lane) {
+  const bool is_short =
+      lane->record.committed_revision < mark_of(*lane).acknowledged + lane->progress.limit;
+  lane->stage = Lane::Stage::busy;
+  if (!is_short || !lane->lingers || lanes() >= kLingeringMax ||
+      !pacer_.delay(lane, parts_.context.now))
+    queue(lane);
+}
+
 void Flow::drop(Lane& lane) {
   parts_.table.may_evict(lane.record);
   EntityPositions::find(lane.record, subscription_.receiver)->lane.reset();
@@ -134,6 +156,9 @@ void Flow::step() {
     const auto due = timers_.extract(timers_.begin());
     const LanePtr lane = if_served(due.mapped());
     if (lane != nullptr && lane->wake_at == due.key()) on_timer(lane);
+  }
+  while (pacer_.next_deadline() <= parts_.context.now) {
+    if (const LanePtr lane = if_served(pacer_.take())) queue(lane);
   }
   while (next_due() <= parts_.context.app_now()) {
     if (const LanePtr lane = if_served(parked_.extract(parked_.begin()).mapped())) queue(lane);
@@ -147,8 +172,8 @@ Time Flow::next_deadline() const {
   for (const auto& [database, queue] : queues_) {
     if (may_read(database, queue)) return parts_.context.now;
   }
-  return std::min(parts_.context.real_deadline(next_due()),
-                  timers_.empty() ? kNever : timers_.begin()->first);
+  return std::min({pacer_.next_deadline(), parts_.context.real_deadline(next_due()),
+                   timers_.empty() ? kNever : timers_.begin()->first});
 }
 
 void Flow::read(std::uint32_t database) {
@@ -161,7 +186,9 @@ void Flow::read(std::uint32_t database) {
     const LanePtr lane = if_served(waiting.lanes.front());
     if (lane == nullptr) continue;
     Record& record = lane->record;
-    if (subscription_.removed) {
+    if (must_wait(*lane)) {
+      sleep(lane, milliseconds(lane->timeouts > 0 ? 500 : 20));
+    } else if (subscription_.removed) {
       marks_.remove(record, subscription_.receiver);
     } else if (record.shard.database != database) {
       queue(lane);
@@ -243,11 +270,12 @@ void Flow::send(const LanePtr& lane, Plan plan) {
   const bool probes = plan.kind == Plan::Kind::probe;
   Delivery delivery{
       probes ? Delivery::Kind::probe : Delivery::Kind::advance, name, {}, lane->progress.cursor};
-  const auto round =
-      std::make_shared<Round>(Round{weak_from_this(), lane, std::move(plan), parts_.context.now});
+  const auto round = std::make_shared<Round>(
+      Round{weak_from_this(), lane, std::move(plan), parts_.context.now, lane->timeouts > 0});
   Plan& sent = round->plan;
   for (const store::Event& event : sent.events) round->size.bytes += event.data.size();
   in_flight_ = {in_flight_.items + round->size.items, in_flight_.bytes + round->size.bytes};
+  if (round->is_slow) slow_in_flight_ += round->size.items;
   ++open_;
   for (std::size_t i = 0; i < round->size.items; ++i) {
     delivery.from = std::exchange(delivery.to, sent.after(i + 1));
@@ -276,6 +304,7 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
   constexpr Duration kQuick = milliseconds(500);
   --open_;
   in_flight_ = {in_flight_.items - round.size.items, in_flight_.bytes - round.size.bytes};
+  if (round.is_slow) slow_in_flight_ -= round.size.items;
   if (lane == nullptr) return;
   Progress& progress = lane->progress;
   if (round.applied > 0) {
@@ -301,8 +330,8 @@ void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms)
   lane.delivered = mark.acknowledged = revision;
   mark.since_ms = std::max(mark.since_ms, time_ms);
   mark.failure.reset();
-  const bool is_behind = revision < lane.record.stored.revision;
-  if (!is_urgent && (!is_behind || parts_.context.now < lane.saved + kMarkPeriod)) return;
+  const bool stays = lane.lingers || revision < lane.record.stored.revision;
+  if (!is_urgent && (!stays || parts_.context.now < lane.saved + 2 * kMarkPeriod)) return;
   lane.saved = parts_.context.now;
   marks_.save(lane.record, mark);
 }
@@ -323,8 +352,12 @@ void Flow::on_error(const LanePtr& lane, const Round& round) {
 
 void Flow::back_off(const LanePtr& lane) {
   constexpr std::uint32_t kDoublingsMax = 7;
+  sleep(lane, milliseconds(10 << std::min(++lane->errors, kDoublingsMax)));
+}
+
+void Flow::sleep(const LanePtr& lane, Duration time) {
   lane->stage = Lane::Stage::backing_off;
-  lane->wake_at = parts_.context.now + milliseconds(10 << std::min(++lane->errors, kDoublingsMax));
+  lane->wake_at = parts_.context.now + time;
   timers_.emplace(lane->wake_at, lane);
 }
 
@@ -362,10 +395,10 @@ void Flow::await_retry(const LanePtr& lane) {
 
 // The mark stays while the source has an event that is not committed yet.
 void Flow::carry_on(const LanePtr& lane) {
-  if (lane->delivered < lane->record.committed_revision) return queue(lane);
+  if (lane->delivered < lane->record.committed_revision) return pace(lane);
   lane->stage = Lane::Stage::idle;
   if (lane->wake_at != kNever || lane->delivered < lane->record.stored.revision) return;
-  const bool lingers = lane->lingers && lanes() < kLanesMax * 3 / 8;
+  const bool lingers = lane->lingers && lanes() < kLingeringMax;
   lane->wake_at = parts_.context.now + (lingers ? kMarkPeriod : Duration());
   timers_.emplace(lane->wake_at, lane);
 }

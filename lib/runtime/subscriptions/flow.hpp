@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "runtime/subscriptions/marks.hpp"
+#include "runtime/subscriptions/pacer.hpp"
 
 namespace shardbus::subscription {
 
@@ -63,12 +64,15 @@ class Flow : public std::enable_shared_from_this<Flow> {
 
   [[nodiscard]] std::size_t lanes() const;
   [[nodiscard]] std::size_t queued() const;
+  [[nodiscard]] std::size_t window() const;
+  [[nodiscard]] bool must_wait(const Lane& lane) const;
   [[nodiscard]] std::size_t room() const;
   [[nodiscard]] bool may_read(std::uint32_t database, const Queue& queue) const;
   [[nodiscard]] Mark& mark_of(const Lane& lane) const;
   [[nodiscard]] Time retry_time(const Failure& failure) const;
 
   void queue(const LanePtr& lane);
+  void pace(const LanePtr& lane);
   void drop(Lane& lane);
   void read(std::uint32_t database);
   void on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice slice);
@@ -78,6 +82,7 @@ class Flow : public std::enable_shared_from_this<Flow> {
   void on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms);
   void on_error(const LanePtr& lane, const Round& round);
   void back_off(const LanePtr& lane);
+  void sleep(const LanePtr& lane, Duration time);
   void park(const LanePtr& lane, std::uint64_t revision, std::string_view notice,
             const Status& error);
   void await_retry(const LanePtr& lane);
@@ -90,10 +95,12 @@ class Flow : public std::enable_shared_from_this<Flow> {
   const Time began_ = parts_.context.app_now();
   const std::shared_ptr<const void> counted_ = std::make_shared<char>();
   std::map<std::uint32_t, Queue> queues_;  // by database
+  Pacer pacer_;
   Timers timers_;
   Timers parked_;  // by the application's clock
   runtime::Usage in_flight_;
-  std::size_t open_ = 0;  // reads, checks and rounds
+  std::size_t slow_in_flight_ = 0;  // of the sources that have timed out
+  std::size_t open_ = 0;            // reads, checks and rounds
   std::size_t sources_per_read_ = 16;
   bool missed_ = false;
 };

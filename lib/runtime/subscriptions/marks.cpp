@@ -7,7 +7,7 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
   if (EntityPositions::find(record, subscription.receiver) != nullptr) return;
   const std::uint64_t revision = record.stored.revision;
   Mark mark{subscription.receiver, subscription.number, parts_.now_ms(),
-            subscription.sweep_from ? 0 : revision, record.is_stored() ? revision : 0};
+            subscription.sweep_from ? 0 : revision, revision};
   mark.trimmed = record.stored.state.data != nullptr;
   put_row(parts_.table, record, mark.row());
   EntityPositions::of(record).marks.push_back({std::move(mark)});
@@ -49,7 +49,14 @@ void Marks::save(Record& record, const Mark& mark) {
 
 // The newest event stays, so that a changed history can be recognised. An erase is newer than that.
 void Marks::remove(Record& record, const std::string& receiver) {
-  const Mark mark = EntityPositions::find(record, receiver)->mark;
+  EntityPositions::Marked& marked = *EntityPositions::find(record, receiver);
+  const Mark mark = marked.mark;
+  if (mark.trim_to > mark.intact + Mark::kTrimStep) {
+    marked.mark.acknowledged = record.stored.revision;
+    marked.mark.since_ms = parts_.now_ms();
+    save(record, marked.mark);
+    if (marked.mark.intact > mark.intact) return marked.lane.reset();  // until this is committed
+  }
   std::erase_if(EntityPositions::of(record).marks,
                 [&mark](const auto& one) { return one.mark.receiver == mark.receiver; });
   remove_row(parts_.table, record, mark.row().name);

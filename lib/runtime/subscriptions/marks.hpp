@@ -16,7 +16,7 @@ class Marks {
   void doubt(Record& record, const Subscription& subscription);
   // An operator's retry or skip. Errors: invalid_argument.
   Status unpark(Record& record, const Delivery& command);
-  // These two also trim what no mark needs any more.
+  // These two also trim what no mark needs any more. A mark stays while much of that is left.
   void save(Record& record, const Mark& mark);
   void remove(Record& record, const std::string& receiver);
 

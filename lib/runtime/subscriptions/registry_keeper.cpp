@@ -148,8 +148,9 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
   reads_.failed = reads_.begun;
   reads_.demanded = reads_.begun + 1;
   if (loaded && failure_.code() != read.error().code())
-    parts_.context.listener->log(LogLevel::error, "subscription.stalled",
-                                 "error=" + read.error().message());
+    parts_.context.listener->log(
+        LogLevel::error, "subscription.stalled",
+        "error=" + read.error().message() + ", and then run `shardbusctl subscriptions recheck`");
   end_changes(read.error());
 }
 

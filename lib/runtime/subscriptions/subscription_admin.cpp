@@ -36,7 +36,8 @@ struct SubscriptionAdmin::Request {
                                         "`; `shardbusctl subscriptions` lists them"};
   }
 
-  std::string receiver, source, action, id;
+  std::string receiver, source, action;
+  std::optional<std::string> id;
   std::uint64_t revision = 0;
 };
 
@@ -82,7 +83,11 @@ void SubscriptionAdmin::tick() {
   if (parts_.context.now < next_survey_) return;
   std::vector<Subscription> own = keeper_.registry().all();
   std::erase_if(own, [this](const Subscription& one) {
-    return !parts_.has_first_shard(parts_.has_source(one.source) ? one.source : one.receiver);
+    if (parts_.has_source(one.source)) return !parts_.has_first_shard(one.source);
+    if (keeper_.declared(one) != nullptr) return !parts_.has_first_shard(one.receiver);
+    return std::ranges::any_of(parts_.links.nodes(), [this](const NodeInfo& peer) {
+      return peer.name < parts_.context.config.self.name;
+    });
   });
   next_survey_ = kNever;
   survey_lag(parts_, keeper_, std::move(own), false,
@@ -98,7 +103,7 @@ void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
     Subscription* const one = registry.find_live(request.receiver, request.source);
     const std::string& action = request.action;
     if (one == nullptr) return request.unknown();
-    if (!request.id.empty())
+    if (request.id)
       return {Errc::invalid_argument, "only `retry` and `skip` take an `id`; leave it out"};
     if (action == "pause" || action == "resume") {
       one->paused = action == "pause";
@@ -121,7 +126,7 @@ void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
 }
 
 void SubscriptionAdmin::unpark(const Request& request, const ReplyAddress& to) {
-  if (request.id.empty()) return answer(to, {Errc::invalid_argument, "give the `id` of a source"});
+  if (!request.id) return answer(to, {Errc::invalid_argument, "give the `id` of a source"});
   keeper_.refresh([this, request, to](const Status& read) {
     const Subscription* const one = keeper_.registry().find(request.receiver, request.source);
     if (!read || one == nullptr || one->removed) return answer(to, read ? request.unknown() : read);
@@ -129,7 +134,7 @@ void SubscriptionAdmin::unpark(const Request& request, const ReplyAddress& to) {
                            request.receiver,
                            {},
                            {{.revision = request.revision}}};
-    parts_.ask({request.source, request.id, kControlMethod, {}, command.headers()},
+    parts_.ask({request.source, *request.id, kControlMethod, {}, command.headers()},
                kDefaultAskTimeout,
                [this, to](const ReplyView& reply) { answer(to, reply.status()); });
   });

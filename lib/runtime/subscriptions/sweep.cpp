@@ -73,20 +73,25 @@ void Sweep::note_shards(std::string_view answer) {
   all_confirmed_ = all_confirmed_ || shards.size() == type.shard_count + type.map().cuts.size();
 }
 
+// An erased source may still owe its notice.
 void Sweep::read_page() {
   constexpr std::size_t kPage = 500;
   ++open_;
-  auto read = [this, alive = weak_from_this()](const Result<store::ScanPage>& page) {
+  const BacklogQuery query{.type = subscription_.source,
+                           .from_id = unlisted_.value(),
+                           .limit = static_cast<std::uint32_t>(std::min(kPage, parts_.window())),
+                           .every_entity = true};
+  auto read = [this, alive = weak_from_this(),
+               next = query](const Result<std::vector<BacklogRow>>& page) mutable {
     if (alive.expired()) return;
     --open_;
     if (!page) return back_off();
     setbacks_ = 0;
-    unlisted_ = page->next.empty() ? std::nullopt : std::optional(page->next);
-    for (const store::ScanPage::Entry& entry : page->entries) mark(entry.id);
+    unlisted_ = next.continue_after(*page) ? std::optional(next.from_id) : std::nullopt;
+    for (const BacklogRow& row : *page) mark(row.id);
   };
-  const auto limit = static_cast<std::uint32_t>(std::min(kPage, parts_.window()));
-  parts_.link.store().scan({subscription_.source, false, *unlisted_, limit},
-                           parts_.link.completions()->into_pass(std::move(read)));
+  dynamic_cast<BacklogReader&>(parts_.link.store())
+      .read_backlog(query, parts_.link.completions()->into_pass(std::move(read)));
 }
 
 void Sweep::mark(const std::string& id) {

@@ -80,6 +80,10 @@ std::vector<JournalSlice> read_journal_slices(
 
 std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                           const BacklogQuery& query) {
+  if (query.every_entity) {
+    return read_backlog_rows(db.query("SELECT 0, o_id, '', 0 FROM shardbus.scan_ids($1, $2, $3)",
+                                      {type, query.from_id, query.limit}));
+  }
   return read_backlog_rows(db.query_with_new_plan(
       kBacklogSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
 }

@@ -34,6 +34,11 @@ inline std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t ty
     FROM reminders r INDEXED BY reminders_by_time
     WHERE type = ?1 AND due_ms BETWEEN ?2 AND ?4 AND (due_ms > ?2 OR id >= ?3)
     ORDER BY due_ms, id LIMIT ?5)";
+  if (query.every_entity) {
+    return read_backlog_rows(db.query(
+        "SELECT 0, id, NULL, 0 FROM entities WHERE type = ? AND id >= ? ORDER BY id LIMIT ?",
+        {type, query.from_id, query.limit}));
+  }
   return read_backlog_rows(
       db.query(kSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
 }
