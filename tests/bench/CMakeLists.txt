@@ -30,6 +30,12 @@ shardbus_command_test(bench views FULL BUSY NEEDS bench_views
                       COMMAND ${SHARDBUS_PYTHON} ../support/postgres.py $<TARGET_FILE:bench_views>
                               2000 30000)
 
+add_executable(bench_subscriptions subscriptions_bench.cpp)
+target_link_libraries(bench_subscriptions PRIVATE shardbus::shardbus shardbus_flags)
+shardbus_command_test(bench subscriptions FULL BUSY NEEDS bench_subscriptions
+                      COMMAND ${SHARDBUS_PYTHON} ../support/postgres.py
+                              $<TARGET_FILE:bench_subscriptions> 20000 500)
+
 # What an idle entity takes. In a sanitizer's build every allocation is larger.
 add_executable(bench_memory memory_bench.cpp)
 target_link_libraries(bench_memory PRIVATE bench_planes)
