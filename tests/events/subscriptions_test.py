@@ -1,0 +1,172 @@
+"""Subscriptions on one node with each database: delivery, failures, retention and commands."""
+
+import pytest
+import shardbus
+from archives import Archived, archive, await_kept, await_row, broken, kept, operate
+from rooms import TIMEOUT, Posts, post, revisions, serving
+from waiting import wait_until
+
+
+@pytest.fixture(name="node", scope="module")
+def fixture_node(store):
+    with serving(store) as node:
+        yield node
+
+
+@pytest.fixture(name="rooms")
+def fixture_rooms(node):
+    """Hosts a type of sources, and gives its entities by id."""
+    def host(name, **options):
+        room = shardbus.define(name, shards=4, **options)(type("Room", (Posts,), {}))
+        node.cluster.worker(node, [room])
+        return lambda entity: node.client.entity(name, entity)
+
+    broken.clear()
+    return host
+
+
+def hosting(node, *classes):
+    return shardbus.Worker(node.address, list(classes))
+
+
+def test_a_late_subscriber_begins_where_it_says(node, rooms):
+    room = rooms("late")
+    for entity in "ab":
+        post(room(entity), *range(700))
+    room("b").ask("$passivate", None, TIMEOUT)
+    with hosting(node, archive("all", "late"), archive("one", "late", to="x")):
+        await_kept(node, "all", "b", range(700))
+        with hosting(node, archive("new", "late", after="now")):
+            post(room("a"), 700)
+            with pytest.raises(shardbus.Rejected):
+                post(room("a"), "spam")
+            post(room("a"), 701)
+            for name in ("all", "new", "one"):
+                operate(node, "wait", name, "late")
+            assert kept(node, "new", "a") == ["700", "701"] and kept(node, "new", "b") == []
+        await_kept(node, "all", "a", range(702))
+        assert sorted(map(int, kept(node, "one", "x"))) == sorted([*range(700), *range(702)])
+    assert node.ctl_json("state", "all", "a")["reminders"] == []
+    assert {one["reminders"] for one in node.ctl_json("store", "status")["types"]} == {0}
+
+
+def test_a_failing_event_holds_up_only_its_source(node, rooms):
+    room = rooms("faulty")
+    broken.update({"a2", "reject b2"})
+    with hosting(node, archive("picky", "faulty", to="x")):
+        for entity in "abc":
+            post(room(entity), *(f"{entity}{i}" for i in (1, 2, 3)))
+        row = await_row(node, "picky", parked=2, sources=2, events=4)
+        assert {(one["id"], one["revision"]) for one in row["failures"]} == {("a", 2), ("b", 2)}
+        assert sorted(kept(node, "picky", "x")) == ["a1", "b1", "c1", "c2", "c3"]
+        shown = node.ctl("subscriptions").stdout
+        assert "cannot keep a2" in shown and "subscriptions skip picky faulty a 2" in shown
+        for entity, revision, why in [("a", "3", "parked at revision 2"), ("c", "2", "not parked")]:
+            assert why in node.ctl("subscriptions", "skip", "picky", "faulty", entity,
+                                   revision).stderr
+        before = kept(node, "picky", "x")
+        operate(node, "skip", "picky", "faulty", "a", 2)
+        await_kept(node, "picky", "x", [*before, "a3"])
+        operate(node, "retry", "picky", "faulty", "b")
+        broken.clear()
+        await_kept(node, "picky", "x", [*before, "a3", "b2", "b3"])
+
+
+def test_retention_and_erase_wait_for_an_absent_subscriber_but_a_purge_does_not(node, rooms):
+    room = rooms("trimmed", snapshot_every=2, keep_events=0)
+    both = archive("told", "trimmed", on_notice="note"), archive("untold", "trimmed")
+    with hosting(node, *both):
+        for entity in "abcd":
+            post(room(entity), 0)
+            for name in ("told", "untold"):
+                await_kept(node, name, entity, [0])
+    await_row(node, "told", state="no_receiver")
+    for entity in "abcd":
+        post(room(entity), 1, 2, 3)
+    for entity in "bcc":
+        room(entity).ask("close", None, TIMEOUT)
+    post(room("c"), "reborn")
+    node.ctl_json("purge", "trimmed", "d")
+    assert revisions(room("d"), after="oldest") == []
+    assert node.admin("stored_ids", {"type": "trimmed"})["ids"] == [b"a", b"c"]
+    with hosting(node, *both):
+        await_kept(node, "told", "a", range(4))
+        await_kept(node, "told", "b", [*range(4), "(erased 5)"])
+        await_kept(node, "untold", "c", [*range(4), "reborn"])
+        await_kept(node, "told", "d", [0, "(erased 5)"])
+        wait_until(lambda: revisions(room("a"), after="oldest") == [4], "the events are trimmed")
+        wait_until(lambda: revisions(room("b"), after="oldest") == [], "the events are erased")
+
+
+def test_a_trimmed_start_is_no_silent_gap(node, rooms):
+    room = rooms("short", snapshot_every=2, keep_events=1)
+    post(room("a"), 1, 2, 3, 4)
+    with hosting(node, archive("strict", "short"), archive("noting", "short", on_notice="note"),
+                 archive("easy", "short", after="oldest")):
+        await_kept(node, "noting", "a", ["(expired 3)", 4])
+        await_kept(node, "easy", "a", [4])
+        (failure,) = await_row(node, "strict", parked=1)["failures"]
+        assert "history_expired" in failure["error"] and kept(node, "strict", "a") == []
+        operate(node, "skip", "strict", "short", "a", failure["revision"])
+        await_kept(node, "strict", "a", [4])
+
+
+def test_an_event_that_fits_no_message_parks_its_source(node, rooms):
+    room = rooms("large")
+    for text, length in [("fits", 1_000_000), ("huge", 1_100_000), ("last", 0)]:
+        post(room("a"), text, length=length)
+    with hosting(node, archive("small", "large")):
+        assert "too_large" in await_row(node, "small", parked=1)["failures"][0]["error"]
+        operate(node, "skip", "small", "large", "a", 2)
+        await_kept(node, "small", "a", ["fits", "last"])
+
+
+def test_pause_replay_and_removal(node, rooms):
+    room, names = rooms("operated")("a"), ("copy", "operated")
+    copy = archive(*names, on_notice="note")
+    with hosting(node, copy):
+        post(room, 1)
+        await_row(node, "copy", state="running", sources=0)
+        operate(node, "pause", *names)
+        post(room, 2, 3)
+        await_row(node, "copy", state="paused", events=2)
+        assert kept(node, "copy", "a") == ["1"]
+        assert "--yes" in node.ctl("subscriptions", "replay", *names).stderr
+        assert "declares it" in node.ctl("subscriptions", "remove", *names, "--yes").stderr
+        assert "no subscription" in node.ctl("subscriptions", "pause", "copy", "other").stderr
+        operate(node, "replay", *names, "--yes")
+        operate(node, "resume", *names)
+        await_kept(node, "copy", "a", [1, "(replayed 0)", 1, 2, 3])
+    await_row(node, "copy", state="no_receiver")
+    operate(node, "remove", *names, "--yes")
+    assert "copy" not in node.ctl("subscriptions").stdout
+    room.ask("close", None, TIMEOUT)
+    with hosting(node, copy):
+        await_kept(node, "copy", "a", [1, "(replayed 0)", 1, 2, 3, "(erased 4)"])
+
+
+def test_releases_that_add_rename_and_roll_back_the_method(node, rooms):
+    @shardbus.define("changing", shards=4)
+    class Without(Archived):
+        pass
+
+    @shardbus.define("changing", shards=4)
+    class Renamed(Archived):
+        @shardbus.subscribes("steady")
+        def on_post(self, item):
+            self.keep(item)
+
+    room = rooms("steady")
+    with hosting(node, Without):
+        for count, release in enumerate([archive("changing", "steady"), Renamed] * 2):
+            for entity in "abcdef":
+                post(room(entity), count)
+            with hosting(node, release):
+                for entity in "abcdef":
+                    await_kept(node, "changing", entity, range(count + 1))
+
+
+@pytest.mark.parametrize(("source", "why"), [("counter", "stores no events"), ("own", "own name")])
+def test_an_impossible_source_refuses_the_worker(node, source, why):
+    with pytest.raises(shardbus.ShardbusError, match=why), hosting(node, archive("own", source)):
+        pass

@@ -1,0 +1,168 @@
+// One source and one receiver in databases of their own, each of which may lose commits. Deliveries
+// are lost, repeated and reordered, and the source trims, erases and forgets what it knew.
+#include <gtest/gtest.h>
+
+#include "base/random.hpp"
+#include "core/subscription/delivery_plan.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+enum class BrokenRule : std::uint8_t {
+  none,
+  cursor_unchecked,
+  history_uncompared,
+  mark_removed_early,
+  trim_unspared,
+  no_sweep
+};
+
+class DeliveryModel {
+ public:
+  DeliveryModel(std::uint64_t seed, BrokenRule broken) : random_(seed), broken_(broken) {}
+
+  // Whether the receiver ends with the source's history, and was told of a loss only for a reason.
+  bool holds() {
+    for (int step = 0; step < 200; ++step) act();
+    for (int step = 0; step < 2000 && source_.mark; ++step) send(true);
+    return !source_.mark && receiver_.seen == source_.history && (rolled_back_ || !was_reset_);
+  }
+
+ private:
+  struct Sent {
+    Cursor from, to;
+    std::int64_t event = 0;
+    std::string_view notice;
+  };
+  struct StoredSource {
+    std::vector<std::int64_t> history;  // the time of each revision; 0 for an erase
+    std::uint64_t trimmed = 0;
+    std::optional<Mark> mark;
+  };
+  struct StoredReceiver {
+    std::vector<std::int64_t> seen;
+    Cursor cursor;
+  };
+
+  void act() {
+    const std::uint64_t choice = random_.below(100);
+    if (choice < 30) return append(!rolls_back_ && choice < 4);
+    if (choice < 70) return send(false);
+    if (choice < 85 && !delayed_.empty())
+      return (void)receive(delayed_[random_.below(delayed_.size())]);
+    if (choice < 92 || !rolls_back_) return progress_.reset();
+    if (choice < 97) return (void)(copies_ = {source_, receiver_});
+    random_.chance(0.5) ? (void)(source_ = copies_.first) : (void)(receiver_ = copies_.second);
+    rolled_back_ = true;
+    delayed_.clear();  // they expire
+    progress_.reset();
+    if (broken_ != BrokenRule::no_sweep) source_.mark = Mark{.intact = source_.history.size()};
+  }
+
+  void append(bool erases) {
+    const std::uint64_t revision = source_.history.size();
+    if (!source_.mark) source_.mark = Mark{.acknowledged = revision, .intact = revision};
+    source_.history.push_back(erases ? 0 : ++clock_);
+    if (rolls_back_ || random_.chance(0.7)) return;
+    const std::uint64_t allowed = broken_ == BrokenRule::trim_unspared
+                                      ? revision + 1
+                                      : source_.mark->trim_limit(revision + 1, 0);
+    source_.mark->note_trim(revision + 1, allowed);
+    source_.trimmed = std::max(source_.trimmed, allowed);
+  }
+
+  [[nodiscard]] JournalSlice read(const JournalRange& range) const {
+    JournalSlice slice;
+    for (auto at = std::max(range.lowest, source_.trimmed + 1); at <= range.highest; ++at) {
+      const std::int64_t time = source_.history[at - 1];
+      if (time == 0 || slice.events.size() == range.limit) continue;
+      slice.events.push_back(
+          {at, 1, std::to_string(time), 1, broken_ == BrokenRule::history_uncompared ? 1 : time});
+    }
+    return slice;
+  }
+
+  void send(bool reliably) {
+    if (!source_.mark) return;
+    if (!progress_) progress_ = Progress::presumed(subscription_, *source_.mark);
+    progress_->limit = static_cast<std::uint32_t>(random_.between(1, 4));
+    const std::uint64_t committed = source_.history.size();
+    const Plan plan = plan_delivery({subscription_, *source_.mark, committed}, *progress_,
+                                    read(next_range(*progress_, committed)));
+    if (plan.kind == Plan::Kind::probe) return progress_->confirm(receiver_.cursor);
+    if (plan.kind == Plan::Kind::rest) return rest();
+    for (std::size_t i = 0; i < std::max<std::size_t>(plan.events.size(), 1); ++i) {
+      delayed_.push_back({progress_->cursor, plan.after(i + 1),
+                          plan.events.empty() ? 0 : std::stoll(plan.events[i].data), plan.notice});
+      if (!reliably && random_.chance(0.3)) return;
+      const bool applied = receive(delayed_.back());
+      progress_->confirm(receiver_.cursor);
+      if (!applied) return;
+      source_.mark->acknowledged = receiver_.cursor.at.revision;
+    }
+    if (broken_ == BrokenRule::mark_removed_early) rest();
+  }
+
+  void rest() {
+    source_.mark.reset();
+    progress_.reset();
+  }
+
+  bool receive(const Sent& sent) {
+    if (!receiver_.cursor.matches(sent.from) && broken_ != BrokenRule::cursor_unchecked)
+      return false;
+    was_reset_ |= sent.notice == "changed" || sent.notice == "expired";
+    // Erases before the first event have no notice.
+    if (!receiver_.cursor.has_begun() && sent.event != 0)
+      receiver_.seen.resize(sent.to.at.revision - 1);
+    sent.event != 0 ? receiver_.seen.push_back(sent.event)
+                    : receiver_.seen.resize(sent.to.at.revision);
+    receiver_.cursor = sent.to;
+    return true;
+  }
+
+  Random random_;
+  const BrokenRule broken_;
+  const bool rolls_back_ = random_.chance(0.5);  // otherwise it trims and erases
+  const Subscription subscription_{
+      .spec = {.after = SubscriptionSpec::After::oldest, .on_notice = "note"}};
+  StoredSource source_;
+  StoredReceiver receiver_;
+  std::pair<StoredSource, StoredReceiver> copies_;
+  std::optional<Progress> progress_;
+  std::vector<Sent> delayed_;
+  std::int64_t clock_ = 0;
+  bool rolled_back_ = false, was_reset_ = false;
+};
+
+TEST(SubscriptionModel, TheReceiverEndsWithTheHistoryOfItsSource) {
+  for (std::uint64_t seed = 1; seed <= 20'000; ++seed)
+    ASSERT_TRUE(DeliveryModel(seed, BrokenRule::none).holds()) << "seed " << seed;
+}
+
+TEST(SubscriptionModel, EachBrokenRuleIsNoticed) {
+  using enum BrokenRule;
+  for (const BrokenRule rule :
+       {cursor_unchecked, history_uncompared, mark_removed_early, trim_unspared, no_sweep}) {
+    int failures = 0;
+    for (std::uint64_t seed = 1; seed <= 1000; ++seed)
+      failures += DeliveryModel(seed, rule).holds() ? 0 : 1;
+    EXPECT_GT(failures, 0) << "rule " << static_cast<int>(rule);
+  }
+}
+
+TEST(SubscriptionMark, SparesEventsOnlyWithinItsLimits) {
+  Mark mark{.since_ms = 1000, .acknowledged = 5, .intact = 5};
+  const std::int64_t last_ms = 1000 + Mark::kSparedFor.count();
+  EXPECT_EQ(mark.trim_limit(50, last_ms), 4);
+  EXPECT_EQ(mark.trim_limit(Mark::kSparedMax + 20, last_ms), 20);
+  EXPECT_EQ(mark.trim_limit(50, last_ms + 1), 50);
+  mark.note_trim(50, 50);
+  Progress progress{{{.revision = 5}}, true};
+  const Plan plan = plan_delivery({Subscription{}, mark, 50}, progress, {});
+  EXPECT_EQ(plan.kind, Plan::Kind::park);
+  EXPECT_EQ(plan.error.code(), Errc::history_expired);
+}
+
+}  // namespace
+}  // namespace shardbus::subscription
