@@ -97,6 +97,15 @@ Problems application_problems(const Json& report) {
                        " (see `shardbusctl workers --failures`)");
   }
   add_new_dead_letters(problems, report);
+  std::set<std::string> stuck;
+  for (const Json& row : report.value("subscriptions", Json::array())) {
+    if (row.at("parked") != 0 || row.at("state") == "no_source")
+      stuck.insert(cell(row.at("receiver")) + " to " + cell(row.at("source")));
+  }
+  if (!stuck.empty()) {
+    problems.push_back("Subscriptions have parked sources, or no source type: " + first_few(stuck) +
+                       " (see `shardbusctl subscriptions`)");
+  }
   if (const Json& age = report.at("outbox_oldest_ms"); age.is_number() && age >= kOldOutboxMs) {
     problems.push_back("An outbox message has waited for " +
                        std::to_string(age.get<std::uint64_t>() / 60'000) + " min");

@@ -67,11 +67,11 @@ std::string render_parked(const Json& row, const Json& failure) {
   const std::string revision = failure.at("revision").dump();
   const std::string id = bytes_of_id(failure.at("id"));
   const std::string source = shell_word(row.at("source").get<std::string>()) + " " + shell_word(id);
-  std::string text = "\n" + source + " is parked at revision " + revision + " (attempt " +
-                     failure.at("attempts").dump() +
+  std::string text = "\n" + source + " is parked for " + cell(row.at("receiver")) +
+                     " at revision " + revision + " (attempt " + failure.at("attempts").dump() +
                      "): " + printable(failure.at("error").get<std::string>()) + "\n";
   if (id.find('\0') != std::string::npos) return text;  // no argument can hold it
-  return text + "  to give that event up: shardbusctl subscriptions skip " +
+  return text + "  fix the cause, or give that event up: shardbusctl subscriptions skip " +
          (id.starts_with('-') ? "-- " : "") + shell_word(row.at("receiver").get<std::string>()) +
          " " + source + " " + revision + "\n";
 }
@@ -108,20 +108,24 @@ void change_subscription(const Globals& globals, const SubscriptionAction& actio
   print(globals, request, [&](const Json&) { return action.done + (" " + given.name()) + "\n"; });
 }
 
-// Writers may never pause, so it is enough that the oldest waiting event is newer than the command.
+// Writers may never pause, so it is enough that all waiting sources are newer than the moment at
+// which the subscription was first seen running. The margin is for the node's estimate of the time.
 void await_subscription(const Globals& globals, const SubscriptionArguments& given) {
-  const auto began = std::chrono::steady_clock::now();
-  const auto waited = [began] { return std::chrono::steady_clock::now() - began; };
+  constexpr milliseconds kMargin{1000};
+  const auto now = &std::chrono::steady_clock::now;
+  const auto deadline = now() + globals.timeout;
+  auto running_since = deadline;
   Session session(globals);
   std::string why = "it does not exist";
-  for (; waited() < globals.timeout; std::this_thread::sleep_for(milliseconds(200))) {
-    const auto age = waited();
+  for (; now() < deadline; std::this_thread::sleep_for(milliseconds(200))) {
+    const auto age = now() - running_since - kMargin;
     for (const Json& row : session.ask_node("", "subscriptions", nullptr)) {
       if (row.at("receiver") != given.receiver || row.at("source") != given.source) continue;
+      running_since = row.at("state") == "running" ? std::min(running_since, now()) : deadline;
       if (row.at("state") == "running" && row.at("parked") == 0 &&
           (row.at("sources") == 0 || milliseconds(row.at("lag_ms").get<std::int64_t>()) < age))
         return print(globals, row, [](const Json&) { return "caught up\n"; });
-      why = "it is " + cell(row.at("state")) + ", with " + row.at("events").dump() +
+      why = "its state is " + cell(row.at("state")) + ", with " + row.at("events").dump() +
             " waiting events and " + row.at("parked").dump() + " parked sources";
     }
   }

@@ -74,6 +74,8 @@ Json join_workers(const MemberReplies& replies) {
     if (!reply) continue;
     for (const char* list : {"workers", "waiting", "failures"})
       append_rows(all[list], node, reply->at(list));
+    if (const Json rows = reply->value("subscriptions", Json()); !rows.empty())
+      append_rows(all["subscriptions"], node, rows);
     Json& unhosted = all["unhosted"];
     for (const Json& type : reply->at("unhosted")) {
       if (std::count(unhosted.begin(), unhosted.end(), type) == 0) unhosted.push_back(type);
