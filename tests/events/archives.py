@@ -1,5 +1,8 @@
 """Subscribers of the rooms, and the operator's view of them."""
 
+import os
+import time
+
 import shardbus
 from rooms import TIMEOUT
 from waiting import wait_until
@@ -17,6 +20,10 @@ class Archived:
         text = item.event["text"].strip()
         if f"reject {text}" in broken:
             raise shardbus.Rejected("not_yet")
+        if text == "fatal":
+            os._exit(9)
+        if text == "slow":
+            time.sleep(0.03)
         self.state.append(text)
         if text in broken:
             raise ValueError(f"cannot keep {text}")

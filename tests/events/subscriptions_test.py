@@ -1,5 +1,9 @@
 """Subscriptions on one node with each database: delivery, failures, retention and commands."""
 
+import concurrent.futures
+import subprocess
+import sys
+
 import pytest
 import shardbus
 from archives import Archived, archive, await_kept, await_row, broken, kept, operate
@@ -64,6 +68,7 @@ def test_a_failing_event_holds_up_only_its_source(node, rooms):
         for entity, revision, why in [("a", "3", "parked at revision 2"), ("c", "2", "not parked")]:
             assert why in node.ctl("subscriptions", "skip", "picky", "faulty", entity,
                                    revision).stderr
+        wait_until(lambda: "picky to faulty" in node.ctl("status").stdout, "status names it")
         before = kept(node, "picky", "x")
         operate(node, "skip", "picky", "faulty", "a", 2)
         await_kept(node, "picky", "x", [*before, "a3"])
@@ -170,3 +175,45 @@ def test_releases_that_add_rename_and_roll_back_the_method(node, rooms):
 def test_an_impossible_source_refuses_the_worker(node, source, why):
     with pytest.raises(shardbus.ShardbusError, match=why), hosting(node, archive("own", source)):
         pass
+
+
+def test_a_wait_that_begins_before_the_subscription_covers_its_backlog(node, rooms):
+    post(rooms("waited")("a"), *["slow"] * 60)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waited = pool.submit(operate, node, "wait", "patient", "waited")
+        early = node.ctl("--timeout", "1500ms", "subscriptions", "wait", "patient", "waited")
+        assert "it does not exist" in early.stderr
+        with hosting(node, archive("patient", "waited", on_notice="note")):
+            assert waited.result()["events"] == 0
+            with pytest.raises(shardbus.ShardbusError, match="only its subscription"):
+                node.ask("patient", "a", "note", {"kind": "erased", "source": "a", "revision": 1})
+            assert kept(node, "patient", "a") == ["slow"] * 60
+
+
+DYING_WORKER = """
+import sys
+sys.path[:0] = {path!r}
+import archives, shardbus
+with shardbus.Worker({address!r}, [archives.archive("dying", "room", to={to!r})]):
+    sys.stdin.read()
+"""
+
+
+@pytest.mark.parametrize("to", [None, "x"])
+def test_an_event_that_kills_its_workers_is_parked(to):
+    def is_parked():
+        if not workers or workers[-1].poll() is not None:
+            assert len(workers) < 15, "the workers keep dying"
+            workers.append(node.cluster.enter_context(
+                subprocess.Popen([sys.executable, "-c", script], stdin=subprocess.PIPE)))
+        return any(row["state"] == "running" and row["sources"] == 1 and one["attempts"] >= 4
+                   for row in node.admin("parked_sources") for one in row["failures"])
+
+    with serving("memory") as node:
+        workers, script = [], DYING_WORKER.format(path=sys.path, address=node.address, to=to)
+        for entity in "abcdef":
+            post(node.client.entity("room", entity), "fatal" if entity == "c" else 0, *range(1, 40))
+        wait_until(is_parked, "only the culprit waits", TIMEOUT)
+        operate(node, "skip", "dying", "room", "c", 1)
+        await_row(node, "dying", sources=0)
+        assert len(kept(node, "dying", to or "c")) == (239 if to else 39)

@@ -54,6 +54,18 @@ bool waits_for_reader(Work& work, const AskTable& asks) {
                                       " stores no events; give it `apply`, or watch a method"};
 }
 
+// Otherwise any caller could forge an event or a notice.
+bool is_for_subscriptions(const TypeReleases& releases, std::string_view method) {
+  for (const release::Release& one : releases.history().releases()) {
+    for (const auto& [source, spec] : one.description->subscriptions) {
+      if ((spec.method == method || spec.on_notice == method) &&
+          releases.runs(one.description->digest))
+        return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 // Handles plain messages for inline entities, which most are, and leaves the rest to deliver_any.
@@ -221,6 +233,12 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
     return false;
   }
   traits = traits_of(shard.kind, message);
+  if (shard.kind.durable != nullptr && !traits.event &&
+      is_for_subscriptions(*shard.kind.info->releases, message.method)) [[unlikely]] {
+    refuse(shard, message, Errc::invalid_argument,
+           "only its subscription calls this method; have the source emit an event instead");
+    return false;
+  }
   if (message.headers.empty()) return true;
   if (!traits.has_operation && wire::parse_headers(message.headers).bad_operation) {
     refuse(shard, message, Errc::invalid_argument,

@@ -34,7 +34,10 @@ std::size_t sources_like(const std::vector<JournalSlice>& slices) {
 // Only the first delivery that was not applied matters, because the later ones depend on it.
 struct Flow::Round {
   void note(std::size_t index, const ReplyView& reply) {
-    if (index >= applied || (reply.ok() && reply.payload.empty())) return;
+    const bool is_applied = reply.ok() && reply.payload.empty();
+    --unanswered;
+    if (is_applied) ++acknowledged;
+    if (index >= applied || is_applied) return;
     applied = index;
     reported = reply.ok() ? Cursor::decode(reply.payload) : std::nullopt;
     error = reply.ok() ? Status(Errc::malformed, "the answer is no cursor") : reply.status();
@@ -47,7 +50,8 @@ struct Flow::Round {
   bool is_slow = false;
   runtime::Usage size{std::max<std::size_t>(plan.events.size(), 1)};
   std::size_t unanswered = size.items;
-  std::size_t applied = size.items;
+  std::size_t acknowledged = 0;
+  std::size_t applied = size.items;  // unless one of those is still to fail
   std::optional<Cursor> reported{};
   Status error{};  // counts only if nothing is reported
 };
@@ -66,7 +70,7 @@ std::size_t Flow::queued() const {
 std::size_t Flow::window() const {
   const SubscriptionSpec& spec = subscription_.spec;
   const std::size_t receivers = spec.to ? 1 : spec.buckets;
-  return std::min(parts_.window(), receivers == 0 ? SIZE_MAX : receivers * kRoundMax);
+  return std::min(parts_.window(), receivers == 0 ? SIZE_MAX : receivers * per_receiver_);
 }
 
 std::size_t Flow::room() const {
@@ -107,7 +111,7 @@ bool Flow::is_due(const Mark& mark) const {
 // While sources wait in the store, new ones leave room for them, or they would wait for ever.
 void Flow::wake(Record& record, bool was_written) {
   EntityPositions::Marked* const marked = EntityPositions::find(record, subscription_.receiver);
-  if (marked == nullptr) return;
+  if (marked == nullptr || suspended_) return;
   const bool is_new = marked->lane == nullptr;
   if (is_new && lanes() >= (was_written ? kLanesMax / 2 : kLanesMax)) return (void)(missed_ = true);
   if (is_new) {
@@ -121,18 +125,28 @@ void Flow::wake(Record& record, bool was_written) {
   if (lane->stage == Lane::Stage::idle) carry_on(lane);
 }
 
-void Flow::close() {
+void Flow::set_suspended(bool suspended) {
+  if (std::exchange(suspended_, suspended) == suspended) return;
+  began_ = parts_.context.app_now();
+  drop_lanes(false);
+  parked_.clear();
+}
+
+void Flow::drop_lanes(bool even_sending) {
   for (DurableShard& shard : parts_.table.shards()) {
     if (lanes() == 0) return;
     if (shard.type() != subscription_.source) continue;
     for (const auto& [id, record] : shard.records) {
       const auto* const marked = EntityPositions::find(*record, subscription_.receiver);
-      if (marked != nullptr && marked->lane != nullptr) drop(*marked->lane);
+      if (marked != nullptr && marked->lane != nullptr &&
+          (even_sending || marked->lane->stage != Lane::Stage::sending))
+        drop(*marked->lane);
     }
   }
 }
 
 void Flow::queue(const LanePtr& lane) {
+  if (suspended_) return drop(*lane);
   lane->stage = Lane::Stage::busy;
   queues_[lane->record.shard.database].lanes.push_back(lane);
 }
@@ -196,7 +210,7 @@ void Flow::read(std::uint32_t database) {
       Progress& progress = lane->progress;
       if (std::exchange(lane->epoch, record.shard.epoch) != record.shard.epoch)
         progress.search.reset();
-      progress.limit = std::min(progress.limit, static_cast<std::uint32_t>(parts_.window()));
+      progress.limit = std::min(progress.limit, static_cast<std::uint32_t>(window()));
       JournalRange& range = ranges.emplace_back(next_range(progress, record.committed_revision));
       range.entity = {record.shard.type(), record.id, record.shard.number};
       readers.emplace_back(lane, record.committed_revision);
@@ -272,6 +286,7 @@ void Flow::send(const LanePtr& lane, Plan plan) {
       probes ? Delivery::Kind::probe : Delivery::Kind::advance, name, {}, lane->progress.cursor};
   const auto round = std::make_shared<Round>(
       Round{weak_from_this(), lane, std::move(plan), parts_.context.now, lane->timeouts > 0});
+  lane->stage = Lane::Stage::sending;
   Plan& sent = round->plan;
   for (const store::Event& event : sent.events) round->size.bytes += event.data.size();
   in_flight_ = {in_flight_.items + round->size.items, in_flight_.bytes + round->size.bytes};
@@ -290,8 +305,7 @@ void Flow::send(const LanePtr& lane, Plan plan) {
     }
     auto answered = [round, i](const ReplyView& reply) {
       round->note(i, reply);
-      if (--round->unanswered > 0) return;
-      if (const auto flow = round->flow.lock()) flow->on_round(if_served(round->lane), *round);
+      if (const auto flow = round->flow.lock()) flow->on_answer(*round);
     };
     parts_.ask(
         {subscription_.receiver, receiver, method, payload, delivery.headers(timeline, deaths)},
@@ -299,17 +313,30 @@ void Flow::send(const LanePtr& lane, Plan plan) {
   }
 }
 
+// The events behind one that has killed its worker may wait for the next worker, so that round
+// counts as over at once.
+void Flow::on_answer(Round& round) {
+  if (round.unanswered == 0) {
+    --open_;
+    in_flight_ = {in_flight_.items - round.size.items, in_flight_.bytes - round.size.bytes};
+    if (round.is_slow) slow_in_flight_ -= round.size.items;
+  } else if (round.acknowledged < round.applied || round.error.cause() != wire::kCauseWorkerDied) {
+    return;
+  }
+  if (const LanePtr lane = if_served(std::exchange(round.lane, {}))) on_round(lane, round);
+}
+
 // Short rounds keep a slow receiver's mailbox open to its other callers.
 void Flow::on_round(const LanePtr& lane, const Round& round) {
   constexpr Duration kQuick = milliseconds(500);
-  --open_;
-  in_flight_ = {in_flight_.items - round.size.items, in_flight_.bytes - round.size.bytes};
-  if (round.is_slow) slow_in_flight_ -= round.size.items;
-  if (lane == nullptr) return;
+  constexpr std::size_t kFewestPerReceiver = 4;
+  lane->stage = Lane::Stage::busy;
   Progress& progress = lane->progress;
   if (round.applied > 0) {
     const bool quick = parts_.context.now - round.began < kQuick;
     if (quick) lane->timeouts = 0;
+    per_receiver_ = std::clamp<std::size_t>(quick ? per_receiver_ + 1 : per_receiver_ / 2,
+                                            kFewestPerReceiver, kRoundMax);
     if (!quick || round.applied == progress.limit)
       progress.limit = std::clamp(quick ? progress.limit * 2 : progress.limit / 2, 1U, kRoundMax);
     progress.confirm(round.plan.after(round.applied));
@@ -375,6 +402,9 @@ void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view no
   std::string scratch;
   failure.error = wire::clean_text(error.message().substr(0, kErrorBytesMax), scratch);
   failure.deaths = error.cause() == wire::kCauseWorkerDied ? failure.deaths + 1 : 0;
+  // From its third attempt, it runs apart from the other suspects.
+  if (failure.deaths == 1 || failure.deaths == 2)
+    failure.error = "its worker has died, perhaps of another event; wait for the next attempts";
   failure.time_ms = std::max<std::int64_t>(parts_.now_ms(), 1);
   if (std::has_single_bit(++failure.attempts)) {
     parts_.context.listener->log(LogLevel::warn, "subscription.parked",

@@ -10,7 +10,7 @@ namespace shardbus::subscription {
 
 // One source that is being worked on. Its mark owns it, so all other references are weak.
 struct Lane {
-  enum class Stage : std::uint8_t { busy, idle, backing_off };
+  enum class Stage : std::uint8_t { busy, sending, idle, backing_off };
 
   Record& record;
   std::shared_ptr<const void> counted;  // see Flow::lanes
@@ -38,8 +38,10 @@ class Flow : public std::enable_shared_from_this<Flow> {
   [[nodiscard]] const Subscription& subscription() const { return subscription_; }
   // The source may have something to send. It changes nothing in the record but its lane.
   void wake(Record& record, bool was_written);
-  // Ends all lanes.
-  void close();
+  // A suspended flow only waits for its open rounds, one of which may have killed the last worker.
+  void set_suspended(bool suspended);
+  [[nodiscard]] bool is_suspended() const { return suspended_; }
+  void close() { drop_lanes(true); }
 
   void step();
   [[nodiscard]] Time next_deadline() const;
@@ -73,11 +75,13 @@ class Flow : public std::enable_shared_from_this<Flow> {
 
   void queue(const LanePtr& lane);
   void pace(const LanePtr& lane);
+  void drop_lanes(bool even_sending);
   void drop(Lane& lane);
   void read(std::uint32_t database);
   void on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice slice);
   void act(const LanePtr& lane, std::uint64_t committed, Plan plan);
   void send(const LanePtr& lane, Plan plan);
+  void on_answer(Round& round);
   void on_round(const LanePtr& lane, const Round& round);
   void on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms);
   void on_error(const LanePtr& lane, const Round& round);
@@ -92,7 +96,7 @@ class Flow : public std::enable_shared_from_this<Flow> {
   const Parts& parts_;
   Marks& marks_;
   const Subscription subscription_;
-  const Time began_ = parts_.context.app_now();
+  Time began_ = parts_.context.app_now();
   const std::shared_ptr<const void> counted_ = std::make_shared<char>();
   std::map<std::uint32_t, Queue> queues_;  // by database
   Pacer pacer_;
@@ -102,7 +106,8 @@ class Flow : public std::enable_shared_from_this<Flow> {
   std::size_t slow_in_flight_ = 0;  // of the sources that have timed out
   std::size_t open_ = 0;            // reads, checks and rounds
   std::size_t sources_per_read_ = 16;
-  bool missed_ = false;
+  std::size_t per_receiver_ = 16;  // the window for one with many sources
+  bool missed_ = false, suspended_ = false;
 };
 
 }  // namespace shardbus::subscription

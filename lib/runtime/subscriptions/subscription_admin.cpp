@@ -89,6 +89,7 @@ void SubscriptionAdmin::tick() {
       return peer.name < parts_.context.config.self.name;
     });
   });
+  warn_of_missing_sources(own);
   next_survey_ = kNever;
   survey_lag(parts_, keeper_, std::move(own), false,
              [=, this, began = parts_.context.now](const Result<std::string>& rows) {
@@ -96,6 +97,18 @@ void SubscriptionAdmin::tick() {
                const Duration rest = (parts_.context.now - began) * (rows ? kRestPerWork : 1);
                next_survey_ = parts_.context.now + std::max(kSurveyPeriod, rest);
              });
+}
+
+// The hosts of two types may start in any order, so the first survey says nothing.
+void SubscriptionAdmin::warn_of_missing_sources(const std::vector<Subscription>& own) {
+  for (const Subscription& one : own) {
+    std::uint64_t& surveys = sourceless_[one.number];
+    surveys = hindrance(parts_, keeper_, one) == "no_source" ? surveys + 1 : 0;
+    if (surveys != 2) continue;
+    parts_.context.listener->log(
+        LogLevel::warn, "subscription.stalled",
+        one.label() + " error=no host has that source with events; start one, or correct the name");
+  }
 }
 
 void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {

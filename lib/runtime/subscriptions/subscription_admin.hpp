@@ -24,6 +24,7 @@ class SubscriptionAdmin {
     std::vector<ReplyAddress> callers{};  // of the next survey
   };
 
+  void warn_of_missing_sources(const std::vector<Subscription>& own);
   void list(Listing& listing);
   void change(const Request& request, const ReplyAddress& to);
   void unpark(const Request& request, const ReplyAddress& to);
@@ -34,6 +35,7 @@ class SubscriptionAdmin {
   Listing plain_, with_failures_{true};
   std::string recent_lag_ = "\x90";
   Time next_survey_{};
+  std::map<std::uint32_t, std::uint64_t> sourceless_;  // surveys in a row, by subscription
 };
 
 }  // namespace shardbus::subscription

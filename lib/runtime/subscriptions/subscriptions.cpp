@@ -199,11 +199,13 @@ class NodeSubscriptions final : public runtime::Subscriptions {
                       any.removed);
     };
     const bool sends = one != nullptr && (one->removed || hindrance(parts_, keeper_, *one).empty());
-    if (work.flow && (!sends || essence(work.flow->subscription()) != essence(*one))) {
+    if (work.flow && (one == nullptr || essence(work.flow->subscription()) != essence(*one))) {
       work.scans.clear();
       std::exchange(work.flow, nullptr)->close();
     }
     if (sends && !work.flow) work.flow = std::make_shared<Flow>(parts_, marks_, *one);
+    if (work.flow) work.flow->set_suspended(!sends);
+    if (!sends) work.scans.clear();
   }
 
   void review_sweep(Work& work, const Subscription* one) {
@@ -215,7 +217,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   }
 
   void step_flow(Work& work) {
-    while (work.scans.size() < parts_.table.databases()) {
+    while (!work.flow->is_suspended() && work.scans.size() < parts_.table.databases()) {
       const auto database = static_cast<std::uint32_t>(work.scans.size());
       work.scans.push_back(std::make_shared<BacklogScan>(parts_, *work.flow, database));
     }

@@ -69,7 +69,7 @@ class Subscribing : public ClusterFixture<testing::Test> {
  protected:
   Subscribing() { cluster.host<Till>(); }
   void pay(const char* till, int cents) {
-    cluster.entity<Till>(till).ask(Paid{cents}).check();
+    EXPECT_TRUE(cluster.entity<Till>(till).ask(Paid{cents}));
     cluster.settle();
   }
   Lines whole() { return cluster.entity<WholeJournal>("all").ask(Show{}).value(); }
@@ -88,7 +88,7 @@ TEST_F(Subscribing, CatchesUpOrBeginsNow) {
 
 TEST_F(Subscribing, DeliversTheEventsOfAnErasingHandler) {
   cluster.host<WholeJournal>();
-  cluster.entity<Till>("a").ask(Closed{"sold"}).check();
+  EXPECT_TRUE(cluster.entity<Till>("a").ask(Closed{"sold"}));
   pay("a", 1);
   EXPECT_THAT(whole(), ElementsAre("a sold", "a erased", "a 1"));
 }

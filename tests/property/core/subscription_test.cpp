@@ -128,7 +128,7 @@ class DeliveryModel {
       .spec = {.after = SubscriptionSpec::After::oldest, .on_notice = "note"}};
   StoredSource source_;
   StoredReceiver receiver_;
-  std::pair<StoredSource, StoredReceiver> copies_;
+  std::pair<StoredSource, StoredReceiver> copies_{source_, receiver_};
   std::optional<Progress> progress_;
   std::vector<Sent> delayed_;
   std::int64_t clock_ = 0;
