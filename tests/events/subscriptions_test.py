@@ -186,7 +186,8 @@ def test_a_wait_that_begins_before_the_subscription_covers_its_backlog(node, roo
         with hosting(node, archive("patient", "waited", on_notice="note")):
             assert waited.result()["events"] == 0
             with pytest.raises(shardbus.ShardbusError, match="only its subscription"):
-                node.ask("patient", "a", "note", {"kind": "erased", "source": "a", "revision": 1})
+                node.client.entity("patient", "a").ask(
+                    "note", {"kind": "erased", "source": "a", "revision": 1})
             assert kept(node, "patient", "a") == ["slow"] * 60
 
 

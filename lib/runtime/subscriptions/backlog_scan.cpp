@@ -48,7 +48,7 @@ void BacklogScan::on_page(const std::vector<BacklogRow>& rows) {
     if (shard == nullptr) continue;
     next_ = std::min(next_, parts_.context.now + kScanPeriod);
     const std::optional<Mark> mark = Mark::decode(row.due_ms, row.payload);
-    if (mark && !flow_.is_due(*mark)) continue;
+    if (mark && !flow_.wants(*mark)) continue;
     Record& record = runtime::DurableTable::record(*shard, row.id);
     record.loaded ? flow_.wake(record, false) : parts_.loader.load(record);
   }

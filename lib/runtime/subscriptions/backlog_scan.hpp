@@ -6,7 +6,7 @@
 namespace shardbus::subscription {
 
 // It starts after each new lease and every few seconds, and goes on only as the flow has room. It
-// loads no source that is parked, or that another node owns.
+// loads no source of another node, and few parked ones before their retry.
 class BacklogScan : public std::enable_shared_from_this<BacklogScan> {
  public:
   // The flow must outlive it.
@@ -16,7 +16,7 @@ class BacklogScan : public std::enable_shared_from_this<BacklogScan> {
   void hurry() { next_ = {}; }
   void step();
   [[nodiscard]] Time next_deadline() const;
-  [[nodiscard]] bool is_busy() const { return query_.has_value(); }
+  [[nodiscard]] bool is_busy() const { return query_ || next_deadline() <= parts_.context.now; }
 
  private:
   void on_page(const std::vector<BacklogRow>& rows);

@@ -418,7 +418,6 @@ void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view no
 
 // BacklogScan finds those that are too many to keep.
 void Flow::await_retry(const LanePtr& lane) {
-  constexpr std::size_t kParkedMax = 1024;
   if (parked_.size() >= kParkedMax) return drop(*lane);
   parked_.emplace(retry_time(mark_of(*lane).failure.value()), lane);
 }

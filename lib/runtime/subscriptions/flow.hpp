@@ -29,7 +29,7 @@ struct Lane {
 // at any time, and its memory does not grow with the backlog.
 class Flow : public std::enable_shared_from_this<Flow> {
  public:
-  static constexpr std::size_t kLanesMax = 32768;
+  static constexpr std::size_t kLanesMax = 32768, kParkedMax = 1024;
 
   // For a removed subscription, it removes the marks instead.
   Flow(const Parts& parts, Marks& marks, Subscription subscription)
@@ -51,7 +51,9 @@ class Flow : public std::enable_shared_from_this<Flow> {
 
   // --- for BacklogScan ---
   [[nodiscard]] bool wants_more() const;
-  [[nodiscard]] bool is_due(const Mark& mark) const;
+  [[nodiscard]] bool wants(const Mark& mark) const {
+    return parked_.size() < kParkedMax / 2 || is_due(mark);
+  }
   // Whether a source has gone without a lane since the last call.
   bool take_missed() { return std::exchange(missed_, false); }
 
@@ -71,6 +73,7 @@ class Flow : public std::enable_shared_from_this<Flow> {
   [[nodiscard]] std::size_t room() const;
   [[nodiscard]] bool may_read(std::uint32_t database, const Queue& queue) const;
   [[nodiscard]] Mark& mark_of(const Lane& lane) const;
+  [[nodiscard]] bool is_due(const Mark& mark) const;
   [[nodiscard]] Time retry_time(const Failure& failure) const;
 
   void queue(const LanePtr& lane);

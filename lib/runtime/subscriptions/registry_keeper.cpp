@@ -31,7 +31,7 @@ const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscriptio
 // may a damaged one stop the writers. A sweep makes up for what they have missed.
 bool RegistryKeeper::may_serve(DurableShard& shard) {
   if (shard.awaited_registry == 0) shard.awaited_registry = reads_.demanded = reads_.begun + 1;
-  // A source that starts together with its receiver must not trim its first events.
+  // What is written here after a receiver has attached here must have its mark.
   const auto is_unstored = [&](const auto& one) {
     const auto& [receiver, source] = one.first;
     return one.second.here && source == shard.type() && registry_.find(receiver, source) == nullptr;
@@ -90,6 +90,12 @@ void RegistryKeeper::review_releases() {
   declared_ = std::move(found);
   ++changes_;
   reads_.demanded = reads_.begun + 1;
+  for (const auto& [key, one] : declared_) {
+    if (!one.here || registry_.find(key.first, key.second) != nullptr) continue;
+    has_news_ = true;
+    for (DurableShard* const shard : parts_.source_shards(key.second))
+      shard->knows_releases = false;  // so that it asks `may_serve` again
+  }
 }
 
 void RegistryKeeper::review_databases() {
@@ -106,7 +112,7 @@ void RegistryKeeper::review_databases() {
 Registry RegistryKeeper::with_own_news(std::int64_t now_ms) const {
   Registry next = registry_;
   for (const auto& [key, one] : declared_) {
-    // A test's clock stands still, so its earlier events have the same time.
+    // A test may have written in this very millisecond, and its later events have marks.
     const std::int64_t age_ms = (parts_.context.app_now() - one.since) / milliseconds(1) -
                                 (parts_.context.config.test != nullptr ? 1 : 0);
     if (!one.here || next.declare(key.first, key.second, one.spec, now_ms - age_ms)) continue;

@@ -35,16 +35,15 @@ struct Till {
   }
 };
 
-// It rejects a refund in the first second after its commit.
+constexpr std::chrono::system_clock::time_point kRefundsFrom{std::chrono::seconds(1'800'000'000)};
+
 struct Journal {
   Lines state;
   void handle(const SourceEvent<TillEvent>& one, Context& context) {
     const Paid* const paid = std::get_if<Paid>(&one.event);
     state.push_back(one.source + " " +
                     (paid ? std::to_string(paid->cents) : std::get<Closed>(one.event).why));
-    if (paid && paid->cents < 0 &&
-        context.now().time_since_epoch() < milliseconds(one.time_ms + 1000))
-      throw Rejected("too_early");
+    if (paid && paid->cents < 0 && context.now() < kRefundsFrom) throw Rejected("too_early");
   }
   void handle(const SubscriptionNotice& notice) {
     state.push_back(notice.source + " " + notice.kind);
@@ -67,7 +66,10 @@ struct MisspeltJournal : Journal {
 
 class Subscribing : public ClusterFixture<testing::Test> {
  protected:
-  Subscribing() { cluster.host<Till>(); }
+  Subscribing() {
+    cluster.start_at(kRefundsFrom - std::chrono::seconds(1));
+    cluster.host<Till>();
+  }
   void pay(const char* till, int cents) {
     EXPECT_TRUE(cluster.entity<Till>(till).ask(Paid{cents}));
     cluster.settle();
