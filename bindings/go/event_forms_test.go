@@ -53,7 +53,7 @@ func TestEventsOfOtherLanguages(t *testing.T) {
 		t.Fatal(err)
 	}
 	var cases []struct{ Name, Hex, Read string }
-	err := json.Unmarshal(valid(os.ReadFile("../../tests/vectors/events.json")), &cases)
+	err := json.Unmarshal(valid(os.ReadFile("../../tests/events/fixtures/forms.json")), &cases)
 	if err != nil || len(cases) == 0 {
 		t.Fatal("no vectors:", err)
 	}

@@ -34,7 +34,7 @@ def test_the_test_kit(suite):
 
 def test_events_of_other_languages():
     tests = language("typescript").compiled() / "dist/conformance/event-forms.test.js"
-    run("node", tests, ROOT / "tests/vectors/events.json", timeout=300)
+    run("node", tests, ROOT / "tests/events/fixtures/forms.json", timeout=300)
 
 
 def test_the_broker_of_the_kit_ends_with_a_killed_test():

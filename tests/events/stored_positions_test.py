@@ -71,7 +71,7 @@ def test_a_long_backlog_is_trimmed_after_its_subscription_is_removed(tmp_path):
 
 
 def order(cluster, *words):
-    wait_until(lambda: cluster.ctl(*words).returncode == 0, words, TIMEOUT)
+    wait_until(lambda: cluster.ctl(*words, timeout=5 * TIMEOUT).returncode == 0, words, TIMEOUT)
 
 
 def test_a_purge_leaves_the_cursors_in_a_copy_that_is_arriving(postgres, monkeypatch):

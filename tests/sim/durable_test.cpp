@@ -87,11 +87,14 @@ TEST(DurableSeeds, HoldForWatchers) {
   EXPECT_TRUE(report.activity.contains("watched_values"));
 }
 
+// Some seeds are caught first by another check, for a missing credit.
 TEST(DurableSeeds, CatchARemovedHistoryCheck) {
-  RunOptions options = durable_seeds(200, "history-unchecked");
-  options.first = 2;  // the first one is caught by another check, for a missing credit
-  EXPECT_THAT(run_seeds(options, {}).broken,
-              testing::ContainsRegex("lost in a failover|stale epoch"));
+  const auto is_named = testing::ContainsRegex("lost in a failover|stale epoch");
+  RunOptions options = durable_seeds(1, "history-unchecked");
+  for (options.first = 2; options.first <= 200; ++options.first) {
+    if (testing::Value(run_seeds(options, {}).broken, is_named)) return;
+  }
+  FAIL() << "no seed has noticed a write under a lost lease";
 }
 
 TEST(DurableSeeds, CatchAMessageWithoutItsTimeline) {

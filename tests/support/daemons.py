@@ -180,11 +180,11 @@ def run_daemon(*arguments, env=None, **run):
                           timeout=PATIENCE, check=False, env=env or environment(), **run)
 
 
-def ctl(*arguments, node=None, env=None, **run):
+def ctl(*arguments, node=None, env=None, timeout=PATIENCE * SLOWER * 2, **run):
     """Runs shardbusctl."""
     where = ["--node", node] if node else []
     return subprocess.run([BIN / "shardbusctl", *where, *arguments], capture_output=True,
-                          text=True, timeout=PATIENCE * SLOWER * 2, check=False,
+                          text=True, timeout=timeout, check=False,
                           env=env or environment(), **run)
 
 

@@ -10,7 +10,7 @@ import shardbus
 from daemons import SOURCE
 from shardbus.values.events import event_reader
 
-VECTORS = json.loads((SOURCE / "tests/vectors/events.json").read_text())
+VECTORS = json.loads((SOURCE / "tests/events/fixtures/forms.json").read_text())
 KINDS = tuple(dataclasses.make_dataclass(name, fields.items()) for name, fields in {
     "Paid": {"amount": int}, "Moved": {"row": int, "column": int}, "Stamped": {"at": datetime},
     "Opened": {"owner": str}, "Closed": {"owner": str}, "Cleared": {}}.items())

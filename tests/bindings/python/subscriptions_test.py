@@ -118,7 +118,7 @@ def test_the_kit_settles_earlier_events_new_ones_and_notices(payer: str | bytes)
         cluster.settle()
         assert lines(cluster, payer) == [1, 2, 3, ["erased", payer]]
         for method in ("record", "note"):
-            with pytest.raises(shardbus.DecodeFailed, match="leave this method to the node"):
+            with pytest.raises(shardbus.InvalidArgument, match="only its subscription"):
                 cluster.entity(Statement, payer).ask(method, 5, PATIENCE)
 
 

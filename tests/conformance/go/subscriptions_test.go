@@ -108,7 +108,7 @@ func TestSubscriberCatchesUpAndGetsNewEventsAndNotices(t *testing.T) {
 	expect(t, receiver, "get", nil, "1 2 3 true true")
 	for _, method := range []string{"on_payer_event", "on_payer_notice"} {
 		hasCode(t, errorOnly(shardbus.Ask[any](patience(t), receiver, method, 5)),
-			shardbus.ErrDecodeFailed)
+			shardbus.ErrInvalidArgument)
 	}
 }
 

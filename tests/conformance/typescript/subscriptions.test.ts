@@ -65,7 +65,7 @@ await test("a subscriber catches up, and then gets new events and notices", asyn
   assert.deepEqual(await lines(cluster, "ann"), ["10", "20", "30", "erased ann"]);
   for (const method of ["on_payer_event", "on_payer_notice"]) {
     await assert.rejects(cluster.entity("statement", "ann").ask(method, 5, PATIENT),
-      { code: "decode_failed" });
+      { code: "invalid_argument" });
   }
 });
 

@@ -48,7 +48,8 @@ final class EventFormCases {
 
   public static void eventsOfOtherLanguagesAreRead() throws Exception {
     JsonNode vectors = new ObjectMapper()
-        .readTree(new File(System.getProperty("shardbus.vectors"), "events.json"));
+        .readTree(new File(System.getProperty("shardbus.vectors"),
+            "../events/fixtures/forms.json"));
     equal(false, vectors.isEmpty());
     for (JsonNode vector : vectors) {
       check(vector, Event.class);

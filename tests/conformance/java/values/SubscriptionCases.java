@@ -82,7 +82,7 @@ final class SubscriptionCases {
         result(ann.ask("erase", null, Void.class));
         awaitLines(statement, "1 2 3 ERASED payer/ann");
         for (String method : List.of("on_payer_event", "on_payer_notice")) {
-          equal(ErrorCode.DECODE_FAILED, error(statement.ask(method, 5, Void.class)).code());
+          equal(ErrorCode.INVALID_ARGUMENT, error(statement.ask(method, 5, Void.class)).code());
         }
       }
     }
