@@ -3,7 +3,7 @@
 if(SHARDBUS_BUILD_EXAMPLES)
   set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
   shardbus_python_test(examples all SCRIPT examples_test.py ARGS -m "not full"
-                       NEEDS example_counter example_wallet example_host)
+                       NEEDS example_counter example_wallet example_host example_telemetry)
   shardbus_python_test(examples larger SCRIPT examples_test.py ARGS -m full FULL
                        NEEDS example_chat_room example_shop example_bank example_telemetry)
   add_executable(telemetry_test ${PROJECT_SOURCE_DIR}/examples/telemetry/telemetry_test.cpp)
