@@ -1,6 +1,7 @@
 """The PULL port."""
 
 import itertools
+import re
 import socket
 import struct
 import threading
@@ -9,7 +10,7 @@ import msgpack
 import pytest
 import shardbus
 import zmq
-from daemons import free_port, run_daemon
+from daemons import SLOWER, free_port, run_daemon
 from keyed import reload
 from plain import ANY, TIMEOUT, curve, flags, push, values
 from waiting import wait_until
@@ -68,7 +69,8 @@ def test_an_oversized_message_ends_only_its_connection(cluster, sockets, sizes):
     assert node.counter("pull_disconnects") == 1
 
 
-def test_a_slow_entity_stops_only_its_sender_and_loses_nothing(cluster, sockets):
+def host_slow_type(cluster, node):
+    """Gives the event for which its handlers wait, and the numbers that they have taken."""
     released, seen = threading.Event(), []
 
     @shardbus.define("slow", shards=1)
@@ -79,10 +81,15 @@ def test_a_slow_entity_stops_only_its_sender_and_loses_nothing(cluster, sockets)
             assert released.wait(TIMEOUT)
             seen.append(value[0])
 
-    node = cluster.add("a", *flags())
     cluster.worker(node, [Slow])
     cluster.callback(released.set)
     cluster.wait(types=["slow"])
+    return released, seen
+
+
+def test_a_slow_entity_stops_only_its_sender_and_loses_nothing(cluster, sockets):
+    node = cluster.add("a", *flags())
+    released, seen = host_slow_type(cluster, node)
     sender, sent = sockets.push(node.daemon, sndhwm=10), 0
     while (writable := sender.poll(200, zmq.POLLOUT)) or not node.counter("pull_waiting"):
         assert sent < 20_000, "the sender is never stopped"
@@ -158,6 +165,29 @@ def test_a_node_that_leaves_hands_its_input_to_the_others(cluster, sockets, post
         (f"topic/{topic}/", value) for topic in "abcdefgh" for value in range(600)]
 
 
+@pytest.mark.parametrize(("names", "stopping", "share"), [
+    ("a", 1, 0.53), pytest.param("ab", 1, 0.53, marks=pytest.mark.full), ("ab", 2, 0.1)])
+def test_input_may_take_a_share_of_a_stop(cluster, postgres, names, stopping, share):
+    deadline = 16 * SLOWER
+    cluster.flags += [*flags(postgres.new_database()), "--buffered-messages", "64",
+                      "--leave-timeout", f"{deadline}s"]
+    nodes = cluster.start(*names)
+    released, seen = host_slow_type(cluster, nodes[0])
+    with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
+        sender.connect(nodes[-1].daemon.fields["pull"])
+        sent = 0
+        while not nodes[-1].counter("pull_waiting") or sent < 400:
+            assert sent < 20_000, "the sender is never stopped"
+            sender.send_multipart([b"slow", b"", b"take", msgpack.packb({"value": [sent]})])
+            sent += 1
+    threading.Timer(share * deadline, released.set).start()
+    for node in nodes[-stopping:]:
+        node.daemon.terminate()
+    assert [node.wait_ended() for node in nodes[-stopping:]] == [0] * stopping
+    wait_until(lambda: len(seen) >= sent)
+    assert seen == list(range(sent))
+
+
 def test_a_stop_that_cannot_take_all_input_says_so(cluster, sockets):
     node = cluster.add("a", "--pull-listen", ANY, "--buffered-messages", "1",
                        "--leave-timeout", "200ms")
@@ -165,8 +195,8 @@ def test_a_stop_that_cannot_take_all_input_says_so(cluster, sockets):
     for _ in range(500):
         sender.send_multipart([b"unhosted", *ADD[1:]])
     wait_until(lambda: node.counter("pull_waiting") > 10)
-    assert node.stop() != 0
-    assert "PULL port" in node.log()
+    assert node.stop() == 6
+    assert re.search(r"at least \d\d+ messages were left at the PULL port", node.log())
 
 
 def test_a_kill_repeats_and_reorders_nothing(cluster, sockets, tmp_path):

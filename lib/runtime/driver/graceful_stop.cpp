@@ -42,6 +42,23 @@ bool buffers_messages(DataParts& parts) {
          });
 }
 
+// Such a worker may know no other node, or those may be stopping too.
+bool has_tells_for_last_worker(DataParts& parts, Time until) {
+  if (parts.links.members().empty()) return false;
+  const auto is_owed = [until](const Letter& one) {
+    return one.kept.asker() == kNoNode && one.progress.tick == 0 && one.queued <= until;
+  };
+  return std::ranges::any_of(parts.entities.table.works(), [&](const std::unique_ptr<Work>& work) {
+    if (work->cell == nullptr || work->shard->local() || work->lacks_host() ||
+        parts.catalog.hosted_elsewhere(work->shard->kind.info->name))
+      return false;
+    return work->mailbox.find(is_owed) != nullptr ||
+           std::ranges::any_of(work->turns, [&](const std::shared_ptr<Turn>& turn) {
+             return turn->letters.find(is_owed) != nullptr;
+           });
+  });
+}
+
 // A node that has left hears of no deaths, so its links are its only failure detector.
 void give_up_broken_links(DataParts& parts) {
   for (const NodeKey node : parts.links.members()) {
@@ -61,8 +78,17 @@ std::string unread_replies(const Sessions& sessions) {
 
 }  // namespace
 
-GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline) {
+bool GracefulStop::may_begin(DataPlane& plane, Time now, Time deadline, bool has_input) {
+  if (std::exchange(has_input_, has_input) || tells_until_ == kNever) tells_until_ = now;
+  begins_ = std::min(begins_, now + (deadline - now) / 2);
+  if (now < begins_ && !has_input && !has_tells_for_last_worker(plane.parts(), tells_until_))
+    begins_ = now;
+  return now >= begins_;
+}
+
+GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool has_input) {
   if (progress_.done) return progress_;
+  has_input_ = has_input;
   DataParts& parts = plane.parts();
   const Time now = parts.context.now;
   if (asks_until_ == kNever) {
@@ -90,7 +116,7 @@ void GracefulStop::hand_over(DataPlane& plane) {
   // The last clients go only when the work is done, because a handler may be using one of them.
   if (parts.standing.others_stay) {
     parts.session_closer.drain(DrainScope::mobile_clients, parts.standing);
-  } else if (!plane.inspect().owes(asks_until_)) {
+  } else if (!has_input_ && !plane.inspect().owes(asks_until_)) {
     parts.session_closer.drain(DrainScope::clients, parts.standing);
   }
   const bool arriving = parts.sessions.scope() >= DrainScope::clients && !calls_ended_;
@@ -98,7 +124,7 @@ void GracefulStop::hand_over(DataPlane& plane) {
     asks_until_ = parts.context.now;
     calls_ended_ = parts.session_closer.calls_ended();
   }
-  bool working = arriving || plane.inspect().owes(asks_until_);
+  bool working = arriving || has_input_ || plane.inspect().owes(asks_until_);
   if (!working && calls_ended_ && parts.storage && !outbox_settled_) {
     outbox_settled_ = parts.storage->settle_outbox() && uncommitted_changes(parts) == 0;
     working = !outbox_settled_;
@@ -134,6 +160,7 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   if (parts.standing.others_stay || !asked)
     parts.session_closer.drain(DrainScope::all, parts.standing);
   if (asked) return "the replies to open asks";
+  if (has_input_) return "the input of its PULL port";
   // No coordinator completes the moves of a node that was removed as failed.
   if (!parts.standing.expelled && buffers_messages(parts))
     return "an owner for its buffered messages";

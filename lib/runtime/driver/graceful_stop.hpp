@@ -33,9 +33,13 @@ class GracefulStop {
     bool done = false;
   };
 
-  // Call it every kStepInterval until it is done. Of several deadlines, the earliest counts. The
-  // plane may be replaced by that of a new incarnation.
-  Progress step(DataPlane& plane, Time deadline);
+  // A leaving node takes no shards and sends its workers away, so it first finishes the messages
+  // that might find no host then. The rest of the stop keeps at least half of the time.
+  // `has_input`: a port outside the plane still has messages for it.
+  bool may_begin(DataPlane& plane, Time now, Time deadline, bool has_input = false);
+  // Once it may begin, call it every kStepInterval until it is done. Of several deadlines, the
+  // earliest counts. The plane may be replaced by that of a new incarnation.
+  Progress step(DataPlane& plane, Time deadline, bool has_input = false);
   // Call it in the pass that stops the node, so that nothing is accepted after the count.
   [[nodiscard]] Status outcome(DataPlane& plane) const;
   // What the last step was waiting for; empty if the stop is complete.
@@ -50,10 +54,11 @@ class GracefulStop {
 
   Progress progress_;
   std::string_view waits_for_ = "the handoff of its shards";
-  Time deadline_ = kNever;
-  Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
+  Time deadline_ = kNever, begins_ = kNever;
+  Time tells_until_ = kNever;  // later tells do not delay the beginning
+  Time asks_until_ = kNever;   // later asks do not keep shards here; kNever: not begun
   bool calls_ended_ = false, outbox_settled_ = false;
-  bool was_idle_ = false;
+  bool was_idle_ = false, has_input_ = false;
   std::optional<std::set<std::uint64_t>> own_asks_;  // the slots that the stop waits for
   // Losses from before the stop are not its outcome.
   std::uint64_t earlier_fault_ = 0, earlier_lost_tells_ = 0;

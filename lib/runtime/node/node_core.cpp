@@ -530,12 +530,13 @@ Status NodeCore::leave_by(Time deadline) {
   bool done = stopped();
   if (!done) {
     link_->slice_inbox();
-    ports_.finish_input(deadline);
+    ports_.close_input();
   }
   while (!done && !stopped()) {
     link_->run_and_wait([&](DataPlane& plane) {
-      if (stopped()) return;
-      const GracefulStop::Progress progress = graceful_.step(plane, deadline);
+      if (stopped() || !graceful_.may_begin(plane, transport::now(), deadline, ports_.has_input()))
+        return;
+      const GracefulStop::Progress progress = graceful_.step(plane, deadline, ports_.has_input());
       if (std::exchange(stage_, progress.stage) != progress.stage) control_->leave(progress.stage);
       senders_ = progress.senders;
       done = progress.done;

@@ -87,10 +87,12 @@ void NodePorts::close_revoked() {
   if (pub_ != nullptr) pub_->close_revoked();
 }
 
-// The other half of the time is for the handoff.
-void NodePorts::finish_input(Time deadline) {
-  const Time now = transport::now();
-  if (pull_ != nullptr && !pull_->finish(now + (deadline - now) / 2)) lost_input_ = true;
+void NodePorts::close_input() {
+  if (pull_ != nullptr) pull_->finish();
+}
+
+bool NodePorts::has_input() const {
+  return pull_ != nullptr && !pull_->is_drained();
 }
 
 void NodePorts::finish_output(Time deadline) {
@@ -102,11 +104,12 @@ void NodePorts::finish_output(Time deadline) {
 }
 
 Status NodePorts::with_losses(Status left) const {
-  if (!lost_input_) return left;
-  return {Errc::timeout,
-          (left.ok() ? "" : left.text() + "; ") +
-              "the PULL port still had input after half of the time: allow more time, or stop its "
-              "senders first"};
+  if (!has_input()) return left;
+  const std::string loss = pull_->waiting() == 0 ? "a sender had not closed its connection to"
+                                                 : "at least " + std::to_string(pull_->waiting()) +
+                                                       " messages were left at";
+  return {Errc::timeout, (left.ok() ? "" : left.text() + "; ") + loss +
+                             " the PULL port: allow more time, or stop its senders first"};
 }
 
 void NodePorts::stop() {

@@ -33,10 +33,12 @@ class NodePorts {
   void service(Time now);
   void close_revoked();
 
-  // The first and the last step of a leave that has to end by `deadline`.
-  void finish_input(Time deadline);
+  // The first step of a leave. What the senders have sent goes on arriving while `has_input`.
+  void close_input();
+  [[nodiscard]] bool has_input() const;
+  // The last step of a leave that has to end by `deadline`.
   void finish_output(Time deadline);
-  // Adds what `finish_input` has lost to the outcome of the leave.
+  // Adds the input that `stop` has cut to the outcome of the leave.
   [[nodiscard]] Status with_losses(Status left) const;
   // Before the link stops. Not within a pass.
   void stop();
@@ -46,7 +48,7 @@ class NodePorts {
   observe::Log& log_;
   std::unique_ptr<PullPort> pull_;  // either may be null
   std::unique_ptr<PubPort> pub_;
-  std::atomic<bool> lost_input_{false}, stopped_{false};
+  std::atomic<bool> stopped_{false};
 };
 
 }  // namespace shardbus::runtime

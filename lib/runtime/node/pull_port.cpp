@@ -47,8 +47,7 @@ void PullPort::start(Link& link) {
 // It polls for room, which may appear in any of several queues, on this node or another.
 void PullPort::loop(Link& link) {
   constexpr int kIdleMs = 100, kLongestRetryMs = 8;
-  bool drained = false;
-  for (int retry_ms = 0; !stopping_ && !drained;) {
+  for (int retry_ms = 0; !stopping_ && !drained_;) {
     const bool reads = !QueueSize{queued_, queued_bytes_}.reaches(kPushedMax);
     socket_->receive(*this, wakeup_, waiting_.empty() ? kIdleMs : retry_ms, reads);
     std::size_t moved = 0;
@@ -56,11 +55,8 @@ void PullPort::loop(Link& link) {
     retry_ms = moved > 0 ? 0 : std::min(retry_ms + 1, kLongestRetryMs);
     if (!finishing_) continue;
     socket_->connections().wind_down(transport::now());
-    drained = waiting_.empty() && socket_->connections().empty();
+    drained_ = waiting_.empty() && socket_->connections().empty();
   }
-  const std::lock_guard lock(mutex_);
-  drained_ = drained;
-  ended_.notify_all();
 }
 
 void PullPort::on_message(const transport::Pusher& from, Frames frames, std::size_t count) {
@@ -136,15 +132,9 @@ std::size_t PullPort::submit(DataPlane& plane, Sender& sender) {
   return moved;
 }
 
-bool PullPort::finish(Time deadline) {
+void PullPort::finish() {
   finishing_ = true;
   wakeup_.signal();
-  std::unique_lock lock(mutex_);
-  ended_.wait_for(lock, deadline - transport::now(), [this] { return drained_.has_value(); });
-  lock.unlock();
-  stop();
-  lock.lock();
-  return drained_.value_or(true);
 }
 
 void PullPort::stop() {

@@ -6,8 +6,8 @@
 // Threads: any, but never within a pass, except `add_counters`. It has one of its own.
 #pragma once
 
-#include <condition_variable>
 #include <deque>
+#include <mutex>
 
 #include "observe/log.hpp"
 #include "runtime/node/link.hpp"
@@ -23,9 +23,11 @@ class PullPort final : private transport::PullHandler {
 
   // The link must outlast `stop`.
   void start(Link& link);
-  // Makes the senders disconnect, gives the node all that they have sent, and stops. False: that
-  // had not ended by `deadline`, and the rest is lost.
-  bool finish(Time deadline);
+  // Makes the senders disconnect. It is drained once the node has all that they have sent.
+  void finish();
+  [[nodiscard]] bool is_drained() const { return drained_; }
+  // The messages that it has read, but the node has no room for.
+  [[nodiscard]] std::uint64_t waiting() const { return queued_; }
   void stop();
   void add_counters(std::map<std::string, std::uint64_t>& counters) const;
 
@@ -50,11 +52,8 @@ class PullPort final : private transport::PullHandler {
   std::deque<std::shared_ptr<Sender>> waiting_;               // those with a queue, in turn
 
   std::atomic<std::uint64_t> queued_{0}, queued_bytes_{0}, told_{0}, bad_{0}, disconnects_{0};
-  std::atomic<bool> finishing_{false}, stopping_{false};
+  std::atomic<bool> finishing_{false}, drained_{false}, stopping_{false};
   os::Wakeup wakeup_;
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  std::optional<bool> drained_;  // guarded by mutex_; set when its thread ends
   std::mutex joining_;
   std::thread thread_;
 };
