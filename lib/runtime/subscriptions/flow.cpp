@@ -7,7 +7,6 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kRoundMax = 256;
 constexpr std::size_t kLingeringMax = Flow::kLanesMax * 3 / 8;
 // A mark stays this long for further events, and its progress is stored half as often.
 constexpr Duration kMarkPeriod = milliseconds(1500);
@@ -47,11 +46,10 @@ struct Flow::Round {
   std::weak_ptr<Lane> lane;
   Plan plan;
   Time began;
-  bool is_slow = false;
-  runtime::Usage size{std::max<std::size_t>(plan.events.size(), 1)};
-  std::size_t unanswered = size.items;
+  DeliveryWindow::Load size{std::max<std::size_t>(plan.events.size(), 1)};
+  std::size_t unanswered = size.events;
   std::size_t acknowledged = 0;
-  std::size_t applied = size.items;  // unless one of those is still to fail
+  std::size_t applied = size.events;  // unless one of those is still to fail
   std::optional<Cursor> reported{};
   Status error{};  // counts only if nothing is reported
 };
@@ -66,28 +64,16 @@ std::size_t Flow::queued() const {
   return sum;
 }
 
-// A receiver of many sources gets no longer a mailbox than any other.
-std::size_t Flow::window() const {
-  const SubscriptionSpec& spec = subscription_.spec;
-  const std::size_t receivers = spec.to ? 1 : spec.buckets;
-  return std::min(parts_.window(), receivers == 0 ? SIZE_MAX : receivers * per_receiver_);
-}
-
-std::size_t Flow::room() const {
-  if (in_flight_.bytes > parts_.context.config.buffered_bytes / 4) return 0;
-  return window() - std::min(window(), in_flight_.items);
-}
-
-// Receivers that hang get half of the window. And until the node has read the registry under a new
-// lease, this flow may be outdated.
+// Until the node has read the registry under a new lease, this flow may be outdated.
 bool Flow::must_wait(const Lane& lane) const {
   const DurableShard& shard = lane.record.shard;
   if (!shard.knows_releases) (void)parts_.entities.table.durable()->check(shard.entities);
-  return !shard.knows_releases || (lane.timeouts > 0 && slow_in_flight_ > window() / 2);
+  return !shard.knows_releases || (lane.backoff.has_timed_out() && !window_.admits_slow());
 }
 
 bool Flow::may_read(std::uint32_t database, const Queue& queue) const {
-  return !queue.reading && !queue.lanes.empty() && room() > 0 && !parts_.table.full(database);
+  return !queue.reading && !queue.lanes.empty() && window_.room() > 0 &&
+         !parts_.table.full(database);
 }
 
 bool Flow::wants_more() const {
@@ -194,14 +180,14 @@ void Flow::read(std::uint32_t database) {
   Queue& waiting = queues_[database];
   std::vector<std::pair<std::weak_ptr<Lane>, std::uint64_t>> readers;  // with their revisions
   std::vector<JournalRange> ranges;
-  for (std::size_t left = room();
+  for (std::size_t left = window_.room();
        left > 0 && !waiting.lanes.empty() && ranges.size() < sources_per_read_;
        waiting.lanes.pop_front()) {
     const LanePtr lane = if_served(waiting.lanes.front());
     if (lane == nullptr) continue;
     Record& record = lane->record;
     if (must_wait(*lane)) {
-      sleep(lane, milliseconds(lane->timeouts > 0 ? 500 : 20));
+      sleep(lane, milliseconds(lane->backoff.has_timed_out() ? 500 : 20));
     } else if (subscription_.removed) {
       marks_.remove(record, subscription_.receiver);
     } else if (record.shard.database != database) {
@@ -210,7 +196,7 @@ void Flow::read(std::uint32_t database) {
       Progress& progress = lane->progress;
       if (std::exchange(lane->epoch, record.shard.epoch) != record.shard.epoch)
         progress.search.reset();
-      progress.limit = std::min(progress.limit, static_cast<std::uint32_t>(window()));
+      progress.limit = std::min(progress.limit, static_cast<std::uint32_t>(window_.size()));
       JournalRange& range = ranges.emplace_back(next_range(progress, record.committed_revision));
       range.entity = {record.shard.type(), record.id, record.shard.number};
       readers.emplace_back(lane, record.committed_revision);
@@ -251,12 +237,12 @@ void Flow::on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice s
   for (const store::Event& event : plan.events) bytes += sizeof event + event.data.size();
   const std::size_t items = plan.events.size();
   ++open_;
-  in_flight_.items += items;
+  window_.take({items});
   auto checked = [this, alive = weak_from_this(), weak = std::weak_ptr(lane), committed, items,
                   plan = std::move(plan)](bool leased) mutable {
     if (alive.expired()) return;
     --open_;
-    in_flight_.items -= items;
+    window_.release({items});
     if (const LanePtr same = if_served(weak)) {
       leased && same->record.shard.epoch == same->epoch ? act(same, committed, std::move(plan))
                                                         : queue(same);
@@ -274,25 +260,24 @@ void Flow::act(const LanePtr& lane, std::uint64_t committed, Plan plan) {
 }
 
 void Flow::send(const LanePtr& lane, Plan plan) {
-  constexpr std::uint32_t kDoublingsMax = 6;
   const std::string source = lane->record.id;
   const std::string receiver = subscription_.receiver_of(source);
   const std::string name = cursor_name(subscription_.source, source);
   const store::Timeline timeline = lane->record.shard.timeline;
   const std::uint32_t deaths = mark_of(*lane).failure.value_or(Failure()).deaths;
-  const milliseconds timeout = kDefaultAskTimeout * (1 << std::min(lane->timeouts, kDoublingsMax));
+  const milliseconds timeout = lane->backoff.timeout(kDefaultAskTimeout);
   const bool probes = plan.kind == Plan::Kind::probe;
   Delivery delivery{
       probes ? Delivery::Kind::probe : Delivery::Kind::advance, name, {}, lane->progress.cursor};
-  const auto round = std::make_shared<Round>(
-      Round{weak_from_this(), lane, std::move(plan), parts_.context.now, lane->timeouts > 0});
+  const auto round =
+      std::make_shared<Round>(Round{weak_from_this(), lane, std::move(plan), parts_.context.now});
   lane->stage = Lane::Stage::sending;
   Plan& sent = round->plan;
   for (const store::Event& event : sent.events) round->size.bytes += event.data.size();
-  in_flight_ = {in_flight_.items + round->size.items, in_flight_.bytes + round->size.bytes};
-  if (round->is_slow) slow_in_flight_ += round->size.items;
+  round->size.is_slow = lane->backoff.has_timed_out();
+  window_.take(round->size);
   ++open_;
-  for (std::size_t i = 0; i < round->size.items; ++i) {
+  for (std::size_t i = 0; i < round->size.events; ++i) {
     delivery.from = std::exchange(delivery.to, sent.after(i + 1));
     std::string_view method = kControlMethod;
     std::string payload;
@@ -318,8 +303,7 @@ void Flow::send(const LanePtr& lane, Plan plan) {
 void Flow::on_answer(Round& round) {
   if (round.unanswered == 0) {
     --open_;
-    in_flight_ = {in_flight_.items - round.size.items, in_flight_.bytes - round.size.bytes};
-    if (round.is_slow) slow_in_flight_ -= round.size.items;
+    window_.release(round.size);
   } else if (round.acknowledged < round.applied || round.error.cause() != wire::kCauseWorkerDied) {
     return;
   }
@@ -329,20 +313,18 @@ void Flow::on_answer(Round& round) {
 // Short rounds keep a slow receiver's mailbox open to its other callers.
 void Flow::on_round(const LanePtr& lane, const Round& round) {
   constexpr Duration kQuick = milliseconds(500);
-  constexpr std::size_t kFewestPerReceiver = 4;
   lane->stage = Lane::Stage::busy;
   Progress& progress = lane->progress;
   if (round.applied > 0) {
     const bool quick = parts_.context.now - round.began < kQuick;
-    if (quick) lane->timeouts = 0;
-    per_receiver_ = std::clamp<std::size_t>(quick ? per_receiver_ + 1 : per_receiver_ / 2,
-                                            kFewestPerReceiver, kRoundMax);
+    if (quick) lane->backoff.on_quick_answer();
+    window_.on_applied(quick);
     if (!quick || round.applied == progress.limit)
       progress.limit = std::clamp(quick ? progress.limit * 2 : progress.limit / 2, 1U, kRoundMax);
     progress.confirm(round.plan.after(round.applied));
     on_progress(*lane, progress.cursor.at.revision, progress.cursor.at.time_ms);
   }
-  if (round.applied == round.size.items) return carry_on(lane);
+  if (round.applied == round.size.events) return carry_on(lane);
   if (!round.reported) return on_error(lane, round);
   progress.confirm(*round.reported);
   Mark& mark = mark_of(*lane);
@@ -353,7 +335,7 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
 void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms) {
   Mark& mark = mark_of(lane);
   const bool is_urgent = mark.failure || revision < mark.acknowledged;
-  lane.errors = 0;
+  lane.backoff.on_progress();
   lane.delivered = mark.acknowledged = revision;
   mark.since_ms = std::max(mark.since_ms, time_ms);
   mark.failure.reset();
@@ -363,23 +345,14 @@ void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms)
   marks_.save(lane.record, mark);
 }
 
-// An error that ought to pass parks its source once it lasts, so that an operator sees it.
 void Flow::on_error(const LanePtr& lane, const Round& round) {
-  constexpr std::uint32_t kErrorsMax = 12, kTimeoutsMax = 4;
   const Status& error = round.error;
   lane->progress.limit = 1;
-  if (error.code() == Errc::timeout || error.code() == Errc::expired) ++lane->timeouts;
+  if (error.code() == Errc::timeout || error.code() == Errc::expired) lane->backoff.on_timeout();
   const bool passes = (runtime::is_passing(error.code()) || error.code() == Errc::no_such_type) &&
                       error.cause() != wire::kCauseWorkerDied;
-  const bool lasts =
-      lane->errors >= kErrorsMax || std::min(lane->errors, lane->timeouts) >= kTimeoutsMax;
-  if (passes && !lasts) return back_off(lane);
+  if (passes && !lane->backoff.is_exhausted()) return back_off(lane);
   park(lane, round.plan.revision + round.applied, round.plan.notice, error);
-}
-
-void Flow::back_off(const LanePtr& lane) {
-  constexpr std::uint32_t kDoublingsMax = 7;
-  sleep(lane, milliseconds(10 << std::min(++lane->errors, kDoublingsMax)));
 }
 
 void Flow::sleep(const LanePtr& lane, Duration time) {

@@ -3,6 +3,8 @@
 
 #include <deque>
 
+#include "core/subscription/backoff.hpp"
+#include "core/subscription/delivery_window.hpp"
 #include "runtime/subscriptions/marks.hpp"
 #include "runtime/subscriptions/pacer.hpp"
 
@@ -20,7 +22,7 @@ struct Lane {
   Time wake_at = kNever;
   std::uint64_t epoch = 0;      // of the lease under which it last read
   std::uint64_t delivered = 0;  // the receiver lacks nothing up to this revision
-  std::uint32_t errors = 0, timeouts = 0;
+  Backoff backoff{};
   bool lingers = false;  // the source is being written, so its mark may be needed again
 };
 
@@ -68,9 +70,7 @@ class Flow : public std::enable_shared_from_this<Flow> {
 
   [[nodiscard]] std::size_t lanes() const;
   [[nodiscard]] std::size_t queued() const;
-  [[nodiscard]] std::size_t window() const;
   [[nodiscard]] bool must_wait(const Lane& lane) const;
-  [[nodiscard]] std::size_t room() const;
   [[nodiscard]] bool may_read(std::uint32_t database, const Queue& queue) const;
   [[nodiscard]] Mark& mark_of(const Lane& lane) const;
   [[nodiscard]] bool is_due(const Mark& mark) const;
@@ -88,7 +88,7 @@ class Flow : public std::enable_shared_from_this<Flow> {
   void on_round(const LanePtr& lane, const Round& round);
   void on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms);
   void on_error(const LanePtr& lane, const Round& round);
-  void back_off(const LanePtr& lane);
+  void back_off(const LanePtr& lane) { sleep(lane, lane->backoff.next_delay()); }
   void sleep(const LanePtr& lane, Duration time);
   void park(const LanePtr& lane, std::uint64_t revision, std::string_view notice,
             const Status& error);
@@ -105,11 +105,10 @@ class Flow : public std::enable_shared_from_this<Flow> {
   Pacer pacer_;
   Timers timers_;
   Timers parked_;  // by the application's clock
-  runtime::Usage in_flight_;
-  std::size_t slow_in_flight_ = 0;  // of the sources that have timed out
-  std::size_t open_ = 0;            // reads, checks and rounds
+  DeliveryWindow window_{subscription_.spec, parts_.window(),
+                         parts_.context.config.buffered_bytes / 4};
+  std::size_t open_ = 0;  // reads, checks and rounds
   std::size_t sources_per_read_ = 16;
-  std::size_t per_receiver_ = 16;  // the window for one with many sources
   bool missed_ = false, suspended_ = false;
 };
 
