@@ -93,8 +93,7 @@ Status detail::match_event_kind(const Shape& shape, std::string& event) {
 }
 
 // Hands out the events of a watch whose values are pages.
-class RawFollower::Impl : public std::enable_shared_from_this<Impl>,
-                          public transport::OwningProcess {
+class RawFollower::Impl : public std::enable_shared_from_this<Impl> {
  public:
   using Done = UniqueFunction<void(Result<RawEvent>)>;
 
@@ -142,6 +141,9 @@ class RawFollower::Impl : public std::enable_shared_from_this<Impl>,
   }
 
  private:
+  // It is checked for each event, so it must take no system call.
+  [[nodiscard]] bool inherited() const { return forks_ != transport::ForkGuard::forks(); }
+
   static Status already_waiting() {
     return {Errc::invalid_argument,
             "another `next` of this follower is waiting; open a second one"};
@@ -198,6 +200,7 @@ class RawFollower::Impl : public std::enable_shared_from_this<Impl>,
     }));
   }
 
+  const unsigned forks_ = transport::ForkGuard::forks();
   RawWatch pages_;
   std::mutex mutex_;
   std::deque<RawEvent> events_;

@@ -11,6 +11,7 @@ namespace {
 struct ForkGuards {
   std::mutex mutex;
   std::vector<ForkGuard*> all;
+  unsigned forks = 0;  // changes only in a new child, which has one thread
 };
 
 // It is never destroyed, because static nodes and clients end while the process exits.
@@ -33,7 +34,12 @@ ForkGuard::~ForkGuard() {
   std::erase(fork_guards().all, this);
 }
 
+unsigned ForkGuard::forks() {
+  return fork_guards().forks;
+}
+
 void ForkGuard::on_child() {
+  ++fork_guards().forks;
   for (ForkGuard* const guard : fork_guards().all) guard->stopped_ = guard->inherited_ = true;
   fork_guards().mutex.unlock();
 }

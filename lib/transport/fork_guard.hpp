@@ -26,6 +26,9 @@ class ForkGuard {
   // What a call to the stopped owner fails with.
   [[nodiscard]] Status stopped_error() const;
 
+  // How many forks have led to this process since it had its first guard.
+  static unsigned forks();
+
  private:
   static void on_child();
 
