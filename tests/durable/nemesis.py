@@ -1,8 +1,10 @@
 """Faults for a proxied cluster. Each function causes one, lets it take effect, and ends it."""
 
 import random
+import re
 import signal
 
+from daemons import PATIENCE, SLOWER
 from members import pause
 from network import both_ways
 from nodes import DATABASE, LEASE
@@ -74,6 +76,12 @@ NODE_FAULTS = [kill_node, pause_past_lease, pause_until_replaced, cut_from_nodes
                cut_from_database, lose_acknowledgements, crash_database]
 
 
+def probation_of(node):
+    """In seconds. A node that is removed again and again takes no shards for that long."""
+    logged = re.findall(r"takes shards only after (\d+)ms", node.log())
+    return max(map(int, logged), default=0) / 1000
+
+
 def inject(cluster, load, faults, steps):
     """Spreads the faults, in random order, over at least `steps` steps of the load."""
     share = steps // (len(faults) + 1) + 1
@@ -83,5 +91,6 @@ def inject(cluster, load, faults, steps):
         print(f"after {load.succeeded} steps: {fault.__name__} {victim.name}", flush=True)
         fault(cluster, victim)
         assert not any(ends := [member.unexpected_end() for member in cluster.members]), ends
-        cluster.wait_settled()
+        wait_until(cluster.agree, "the nodes agree", PATIENCE * SLOWER)
+        cluster.wait_settled(patience=PATIENCE * SLOWER + probation_of(victim))
     load.advance(max(share // 4, steps - load.succeeded))
