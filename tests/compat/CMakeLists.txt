@@ -30,6 +30,7 @@ shardbus_python_test(compat bench FULL SCRIPT v0_1/bench_test.py v0_2/bench_test
                      NEEDS shardbus-floor)
 shardbus_python_test(compat databases FULL SCRIPT v0_2/databases_test.py)
 shardbus_python_test(compat enqueue_rollback FULL SCRIPT enqueue_rollback_test.py)
+shardbus_python_test(compat subscriptions_rollback FULL SCRIPT subscriptions_rollback_test.py)
 shardbus_python_test(compat going_back FULL SCRIPT going_back_test.py)
 shardbus_python_test(compat mixed_features FULL SCRIPT mixed_features_test.py)
 # Each has its own process, because it imports a released Python package.

@@ -1,20 +1,10 @@
 """Stored tells beside a broker of 0.3.0, and through a rollback to it."""
 
-import released
-from cluster import Cluster
-from daemons import Daemon
+from mixed_cluster import Mixed
 from waiting import wait_until
 
 ADD = ("enqueue", "counter", "ann", "add", '{"amount": 1}')
 DURABLE = ("--builtin-persistence", "state")
-
-
-class Mixed(Cluster):
-    def launch(self, node):
-        if node.name != "old":
-            return super().launch(node)
-        return Daemon(*self.flags_of(node), listen=node.listen, **self.options_of(node),
-                      program=released.shardbusd("0.3.0"))
 
 
 def test_a_rollback_keeps_the_messages_for_the_next_upgrade(new_database):

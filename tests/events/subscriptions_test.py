@@ -65,7 +65,8 @@ def test_a_failing_event_holds_up_only_its_source(node, rooms):
         assert sorted(kept(node, "picky", "x")) == ["a1", "b1", "c1", "c2", "c3"]
         shown = node.ctl("subscriptions").stdout
         assert "cannot keep a2" in shown and "subscriptions skip picky faulty a 2" in shown
-        for entity, revision, why in [("a", "3", "parked at revision 2"), ("c", "2", "not parked")]:
+        for entity, revision, why in [("a", "3", "parked at revision 2"),
+                                      ("c", "2", "faulty/c is not parked for picky")]:
             assert why in node.ctl("subscriptions", "skip", "picky", "faulty", entity,
                                    revision).stderr
         wait_until(lambda: "picky to faulty" in node.ctl("status").stdout, "status names it")
@@ -185,10 +186,26 @@ def test_a_wait_that_begins_before_the_subscription_covers_its_backlog(node, roo
         assert "it does not exist" in early.stderr
         with hosting(node, archive("patient", "waited", on_notice="note")):
             assert waited.result()["events"] == 0
-            with pytest.raises(shardbus.ShardbusError, match="only its subscription"):
+            with pytest.raises(shardbus.ShardbusError, match="only its subscription calls note"):
                 node.client.entity("patient", "a").ask(
                     "note", {"kind": "erased", "source": "a", "revision": 1})
             assert kept(node, "patient", "a") == ["slow"] * 60
+
+
+def test_a_wait_covers_the_earlier_events_of_writers_that_never_pause(node, rooms):
+    room, ids = rooms("busy"), [str(number) for number in range(1100)]  # more than a page
+    with (hosting(node, archive("behind", "busy")),
+          concurrent.futures.ThreadPoolExecutor(16) as pool):
+        await_row(node, "behind", state="running")
+        operate(node, "pause", "behind", "busy")
+        list(pool.map(lambda entity: post(room(entity), 1), ids))
+        post(room("last"), *["slow"] * 60)
+        waited = pool.submit(operate, node, "wait", "behind", "busy")
+        operate(node, "resume", "behind", "busy")
+        wait_until(lambda: post(room("last"), "later") and waited.done(), "it ends", TIMEOUT)
+        assert waited.result()["state"] == "running"
+        assert kept(node, "behind", "last")[:60] == ["slow"] * 60
+        assert list(pool.map(lambda entity: kept(node, "behind", entity), ids)) == [["1"]] * 1100
 
 
 DYING_WORKER = """

@@ -17,6 +17,9 @@ struct SubscriptionArguments {
   [[nodiscard]] std::string name() const {
     return "the subscription of " + receiver + " to " + source;
   }
+  [[nodiscard]] Json request() const {
+    return {{"receiver", id_json(receiver)}, {"source", id_json(source)}};
+  }
 
   std::string receiver, source, id;
   std::uint64_t revision = 0;
@@ -99,35 +102,56 @@ void change_subscription(const Globals& globals, const SubscriptionAction& actio
     if (!can_confirm(globals)) fail(Exit::usage, warning + "; add --yes to do that");
     if (!confirms(warning + ". Go on?")) fail(Exit::not_met, "nothing was changed");
   }
-  Json request{{"receiver", id_json(given.receiver)},
-               {"source", id_json(given.source)},
-               {"action", action.name}};
+  Json request = given.request();
+  request["action"] = action.name;
   if (action.takes_id()) request["id"] = id_json(given.id);
   if (given.revision != 0) request["revision"] = given.revision;
   Session(globals).ask_node("", "change_subscription", request);
   print(globals, request, [&](const Json&) { return action.done + (" " + given.name()) + "\n"; });
 }
 
-// Writers may never pause, so it is enough that all waiting sources are newer than the moment at
-// which the subscription was first seen running. The margin is for the node's estimate of the time.
+using Revisions = std::map<std::string, std::uint64_t>;  // by the JSON of the source's id
+
+// The sources whose receivers lack their `wanted` revisions, or without that, their latest ones.
+Revisions unacknowledged(Session& session, const SubscriptionArguments& given,
+                         const std::optional<Revisions>& wanted) {
+  Revisions left;
+  Json request = given.request();
+  do {
+    const Json page = session.ask_node("", "backlog", request);
+    for (const Json& source : page.at("sources")) {
+      const std::string id = source.at(0).dump();
+      if (wanted && !wanted->contains(id)) continue;
+      const std::uint64_t revision = wanted ? wanted->at(id) : source.at(1).get<std::uint64_t>();
+      if (source.at(2).get<std::uint64_t>() < revision) left[id] = revision;
+    }
+    request["from"] = page.at("next");
+  } while (!request.at("from").is_null());
+  return left;
+}
+
+// Writers may never pause, so it waits for the revisions that the sources had when the subscription
+// was first seen running. Before that, the backlog may lack some of them.
 void await_subscription(const Globals& globals, const SubscriptionArguments& given) {
-  constexpr milliseconds kMargin{1000};
   const auto now = &std::chrono::steady_clock::now;
   const auto deadline = now() + globals.timeout;
-  auto running_since = deadline;
   Session session(globals);
+  std::optional<Revisions> left;
   std::string why = "it does not exist";
-  for (; now() < deadline; std::this_thread::sleep_for(milliseconds(200))) {
-    const auto age = now() - running_since - kMargin;
+  while (now() < deadline) {
+    const bool is_confirmed =
+        left || session.ask_node("", "confirm_subscription", given.request()) == true;
     for (const Json& row : session.ask_node("", "subscriptions", nullptr)) {
       if (row.at("receiver") != given.receiver || row.at("source") != given.source) continue;
-      running_since = row.at("state") == "running" ? std::min(running_since, now()) : deadline;
-      if (row.at("state") == "running" && row.at("parked") == 0 &&
-          (row.at("sources") == 0 || milliseconds(row.at("lag_ms").get<std::int64_t>()) < age))
+      const bool runs = is_confirmed && row.at("state") == "running";
+      if (runs && row.at("parked") == 0 && (row.at("sources") == 0 || (left && left->empty())))
         return print(globals, row, [](const Json&) { return "caught up\n"; });
+      left = runs ? std::optional(unacknowledged(session, given, left)) : std::nullopt;
       why = "its state is " + cell(row.at("state")) + ", with " + row.at("events").dump() +
             " waiting events and " + row.at("parked").dump() + " parked sources";
+      if (!runs && row.at("state") == "running") why = "the first shard of its source has no lease";
     }
+    std::this_thread::sleep_for(milliseconds(200));
   }
   fail(Exit::not_met, given.name() + " has not caught up: " + why +
                           "; see `shardbusctl subscriptions`, or raise --timeout");

@@ -51,8 +51,11 @@ class Planner {
   [[nodiscard]] std::uint64_t last_missing() const {
     return events_.empty() ? source_.committed : events_.front().revision - 1;
   }
+  // A hole that the mark cannot explain is from a release that knows no marks.
   [[nodiscard]] bool may_be_trimmed() const {
-    return reached_ < source_.mark.intact && source_.mark.trimmed;
+    const Mark& mark = source_.mark;
+    return (reached_ < mark.intact && (mark.trimmed || slice_.has_state)) ||
+           last_missing() > std::max(mark.intact, mark.erased);
   }
   [[nodiscard]] bool is_skipped(std::string_view notice) const {
     const std::optional<Failure>& failure = source_.mark.failure;

@@ -102,7 +102,7 @@ std::optional<Mark> Mark::decode(std::int64_t due_ms, std::string_view payload) 
   Mark mark{.number = static_cast<std::uint32_t>((due_ms - first_due(0)) / kTimesPerSubscription),
             .since_ms = due_ms % kTimesPerSubscription};
   wire::Cursor in(payload);
-  wire::read_array(in, 8, [&] {
+  wire::read_array(in, 9, [&] {
     if (in.uint() != kRowFormat) return in.fail();
     mark.receiver = in.text(wire::kTypeBytesMax);
     mark.acknowledged = in.uint();
@@ -111,6 +111,7 @@ std::optional<Mark> Mark::decode(std::int64_t due_ms, std::string_view payload) 
     mark.trimmed = in.boolean();
     mark.overflowed = in.boolean();
     if (!in.take_nil()) mark.failure = read_failure(in);
+    mark.erased = in.uint();
   });
   return in.ok() ? std::optional(std::move(mark)) : std::nullopt;
 }
@@ -125,7 +126,7 @@ store::Reminder Mark::row() const {
       first_due(number) + std::clamp<std::int64_t>(since_ms, 0, kTimesPerSubscription - 1), 0,
       "$backlog"};
   wire::Writer out(stored.payload);
-  out.array(8);
+  out.array(9);
   out.uint(kRowFormat);
   out.str(receiver);
   out.uint(acknowledged);
@@ -134,6 +135,7 @@ store::Reminder Mark::row() const {
   out.boolean(trimmed);
   out.boolean(overflowed);
   failure ? write_failure(out, *failure) : out.nil();
+  out.uint(erased);
   return stored;
 }
 

@@ -59,11 +59,12 @@ struct Mark {
   std::uint32_t number = 0;  // of the subscription
   std::int64_t since_ms = 0;
   std::uint64_t acknowledged = 0;  // a revision; 0 if the receiver may lack any event
-  std::uint64_t intact = 0;        // only an erase has removed anything after this revision
+  std::uint64_t intact = 0;        // it has let nothing after this revision be trimmed
   std::uint64_t trim_to = 0;       // once the events are delivered
   bool trimmed = false;            // a snapshot may have removed events up to `intact`
   bool overflowed = false;         // undelivered events have been trimmed
   std::optional<Failure> failure{};
+  std::uint64_t erased = 0;  // the revision of the last erase or purge under this mark
 };
 
 // The name of a receiver's row for one source.

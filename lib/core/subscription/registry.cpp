@@ -6,7 +6,7 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kSubscriptionElements = 13;
+constexpr std::uint32_t kSubscriptionElements = 14;
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
   one.receiver = in.text(wire::kTypeBytesMax);
@@ -22,6 +22,7 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   if (!in.take_nil()) one.sweep_from = in.bytes(wire::kEntityIdBytesMax + 1);
   one.paused = in.boolean();
   one.removed = in.boolean();
+  one.epoch = in.uint(UINT64_MAX);
 }
 
 void write_subscription(wire::Writer& out, const Subscription& one) {
@@ -39,6 +40,7 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   one.sweep_from ? out.bin(*one.sweep_from) : out.nil();
   out.boolean(one.paused);
   out.boolean(one.removed);
+  out.uint(one.epoch);
 }
 
 }  // namespace
@@ -51,6 +53,12 @@ std::string Subscription::receiver_of(const std::string& source_id) const {
 void Subscription::begin_sweep() {
   ++sweeps;
   sweep_from.emplace();
+}
+
+// A new subscription has no epoch, and sweeps anyway. A former owner may still note an old one.
+void Subscription::note_epoch(std::uint64_t granted) {
+  if (epoch != 0 && granted > epoch + 1) begin_sweep();
+  epoch = std::max(epoch, granted);
 }
 
 Result<Registry> Registry::decode(std::string_view bytes) {
@@ -108,6 +116,7 @@ bool Registry::declare(const std::string& receiver, const std::string& source,
   if (is_new) {
     one.since_ms = std::max<std::int64_t>(now_ms, 0);
     one.paused = false;
+    one.epoch = 0;
   }
   if (is_new || one.spec.to != spec.to || one.spec.buckets != spec.buckets ||
       one.spec.after != spec.after)

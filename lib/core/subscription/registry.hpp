@@ -12,7 +12,11 @@ struct Subscription {
   [[nodiscard]] std::string receiver_of(const std::string& source_id) const;
   // For logs.
   [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
+  [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
   void begin_sweep();
+  // For each lease of the source's first shard. If an epoch was left out, its holder may not have
+  // known the subscription, and so may have written events without marks.
+  void note_epoch(std::uint64_t granted);
   friend bool operator==(const Subscription&, const Subscription&) = default;
 
   std::uint32_t number = 0;  // its place in the registry, from 1
@@ -25,6 +29,7 @@ struct Subscription {
   std::optional<std::string> sweep_from{};  // the lowest id that the last one has yet to visit
   bool paused = false;
   bool removed = false;
+  std::uint64_t epoch = 0;  // the highest one that was noted
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers

@@ -119,7 +119,7 @@ std::optional<milliseconds> Storage::oldest_outbox_message() const {
 bool answer_subscription_method(DataPlane& plane, std::string_view method, std::string_view payload,
                                 const ReplyAddress& to) {
   if (method != "subscriptions" && method != "parked_sources" && method != "change_subscription" &&
-      method != "sync_subscriptions")
+      method != "sync_subscriptions" && method != "backlog" && method != "confirm_subscription")
     return false;
   const std::unique_ptr<Storage>& storage = plane.parts().storage;
   if (storage != nullptr && storage->subscriptions() != nullptr) {

@@ -170,6 +170,11 @@ struct DurableShard {
   }
   [[nodiscard]] CommitLane lane() const { return open == nullptr ? CommitLane::small : open->lane; }
   [[nodiscard]] bool serves() const { return epoch != 0 && !releasing; }
+  // Whether the sender is on another timeline, so that one of the two may remember lost commits.
+  [[nodiscard]] bool diverges(const wire::Headers& headers) const {
+    const auto [its_database, its_number] = headers.timeline;
+    return its_number != 0 && its_database == timeline.database && its_number != timeline.number;
+  }
 
   EntityShard& entities;
   std::uint32_t number = 0;            // in the store; a split or merge changes it between leases

@@ -15,9 +15,7 @@ std::optional<CallHistory::Earlier> StoredHistory::find(std::uint64_t /*shard*/,
 }
 
 bool StoredHistory::diverges(const wire::Headers& headers) const {
-  const auto [database, number] = headers.timeline;
-  const store::Timeline& own = record_.shard.timeline;
-  return number != 0 && database == own.database && number != own.number;
+  return record_.shard.diverges(headers);
 }
 
 // A caller may have used a stored tell's id for an ask before. Its record then says nothing about

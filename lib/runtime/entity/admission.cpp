@@ -236,7 +236,8 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
   if (shard.kind.durable != nullptr && !traits.event &&
       is_for_subscriptions(*shard.kind.info->releases, message.method)) [[unlikely]] {
     refuse(shard, message, Errc::invalid_argument,
-           "only its subscription calls this method; have the source emit an event instead");
+           "only its subscription calls " + std::string(message.method) + " of " +
+               shard.kind.info->name + "; have the source emit an event instead");
     return false;
   }
   if (message.headers.empty()) return true;

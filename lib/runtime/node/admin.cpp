@@ -393,7 +393,7 @@ void answer_admin(const AdminCall& call, const ClusterView& view, const LinkCoun
          "database_plan, flush_remembered, queues, give_up_queued, "
          "moves, move_faults, history, owners, entities, entity, stats, traffic, metrics, events, "
          "releases, describe, check_release, retire_release, subscriptions, parked_sources, "
-         "change_subscription, "
+         "backlog, confirm_subscription, change_subscription, "
          "workers, failures, deduplicates, partitions, repartition, query, stored_ids and store_*",
          {}});
   }

@@ -106,4 +106,34 @@ void survey_lag(const Parts& parts, const RegistryKeeper& keeper, std::vector<Su
   continue_survey(survey, std::nullopt);
 }
 
+void read_backlog_page(const Parts& parts, const BacklogQuery& query,
+                       std::function<void(const Result<std::string>&)> done) {
+  auto read = [next = query,
+               done = std::move(done)](const Result<std::vector<BacklogRow>>& rows) mutable {
+    if (!rows) return done(rows.error());
+    std::string page;
+    wire::Writer out(page);
+    out.map(2);
+    out.str("sources");
+    out.array(rows->size());
+    for (const BacklogRow& row : *rows) {
+      out.array(3);
+      out.bin(row.id);
+      out.uint(row.revision);
+      out.uint(Mark::decode(row.due_ms, row.payload).value_or(Mark()).acknowledged);
+    }
+    out.str("next");
+    if (next.continue_after(*rows)) {
+      out.array(2);
+      out.uint(static_cast<std::uint64_t>(next.from_due));
+      out.bin(next.from_id);
+    } else {
+      out.nil();
+    }
+    done(page);
+  };
+  dynamic_cast<BacklogReader&>(parts.link.store())
+      .read_backlog(query, parts.link.completions()->into_pass(std::move(read)));
+}
+
 }  // namespace shardbus::subscription

@@ -14,4 +14,8 @@ std::string_view hindrance(const Parts& parts, const RegistryKeeper& keeper,
 void survey_lag(const Parts& parts, const RegistryKeeper& keeper, std::vector<Subscription> which,
                 bool lists_failures, std::function<void(const Result<std::string>&)> done);
 
+// `done` gets one page of the answer to `backlog`, or the store's error.
+void read_backlog_page(const Parts& parts, const BacklogQuery& query,
+                       std::function<void(const Result<std::string>&)> done);
+
 }  // namespace shardbus::subscription

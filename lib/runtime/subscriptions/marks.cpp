@@ -1,5 +1,7 @@
 #include "runtime/subscriptions/marks.hpp"
 
+#include "wire/text.hpp"
+
 namespace shardbus::subscription {
 
 // Once a sweep is over, a source without a mark has delivered everything.
@@ -24,15 +26,18 @@ void Marks::doubt(Record& record, const Subscription& subscription) {
 
 Status Marks::unpark(Record& record, const Delivery& command) {
   EntityPositions::Marked* const marked = EntityPositions::find(record, command.name);
+  std::string scratch;
+  const std::string source =
+      record.shard.type() + "/" + std::string(wire::clean_text(record.id, scratch));
   if (marked == nullptr || !marked->mark.failure) {
-    return {Errc::invalid_argument,
-            "that source is not parked; `shardbusctl subscriptions` lists those that are"};
+    return {Errc::invalid_argument, source + " is not parked for " + std::string(command.name) +
+                                        "; `shardbusctl subscriptions` lists the sources that are"};
   }
   Failure& failure = *marked->mark.failure;
   const bool skips = command.kind == Delivery::Kind::skip;
   if (skips && command.to.at.revision != failure.revision) {
     return {Errc::invalid_argument,
-            "that source is parked at revision " + std::to_string(failure.revision) + ", and not " +
+            source + " is parked at revision " + std::to_string(failure.revision) + ", and not " +
                 std::to_string(command.to.at.revision) + "; look at that event before you skip it"};
   }
   failure.skips = failure.skips || skips;
@@ -71,8 +76,13 @@ std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted) {
   std::uint64_t allowed = wanted;
   for (const auto& one : marks)
     allowed = std::min(allowed, one.mark.trim_limit(wanted, parts_.now_ms()));
+  const store::State& state = record.stored.state;
   for (auto& one : marks) {
-    if (one.mark.note_trim(wanted, allowed)) put_row(parts_.table, record, one.mark.row());
+    const bool erases =
+        state.data == nullptr && state.revision == wanted && one.mark.erased < wanted;
+    if (erases) one.mark.erased = wanted;
+    if (one.mark.note_trim(wanted, allowed) || erases)
+      put_row(parts_.table, record, one.mark.row());
   }
   return allowed;
 }
@@ -80,6 +90,7 @@ std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted) {
 void Marks::on_purged(Record& record) {
   for (auto& [mark, lane] : EntityPositions::of(record).marks) {
     mark = {mark.receiver, mark.number, mark.since_ms, mark.acknowledged};  // an error may quote it
+    mark.erased = record.stored.revision;
     lane.reset();
     put_row(parts_.table, record, mark.row());
   }

@@ -22,9 +22,9 @@ DurableShard* Parts::served(const runtime::TypeInfo& type, ShardId shard) const 
   return durable != nullptr && durable->serves() ? durable : nullptr;
 }
 
-bool Parts::has_first_shard(const std::string& type) const {
+const DurableShard* Parts::first_shard(const std::string& type) const {
   const runtime::TypeInfo* const info = catalog.find(type);
-  return info != nullptr && served(*info, ShardId{0}) != nullptr;
+  return info == nullptr ? nullptr : served(*info, ShardId{0});
 }
 
 bool Parts::has_source(const std::string& type) const {

@@ -14,8 +14,11 @@ struct Parts : runtime::Loader::Parts {
   [[nodiscard]] std::vector<DurableShard*> source_shards(const std::string& type) const;
   // Null unless this node has the lease.
   [[nodiscard]] DurableShard* served(const runtime::TypeInfo& type, ShardId shard) const;
-  // One node does the work that concerns a whole type.
-  [[nodiscard]] bool has_first_shard(const std::string& type) const;
+  // Likewise. Its owner does the work that concerns the whole type.
+  [[nodiscard]] const DurableShard* first_shard(const std::string& type) const;
+  [[nodiscard]] bool has_first_shard(const std::string& type) const {
+    return first_shard(type) != nullptr;
+  }
   // Whether some member hosts the type, with events.
   [[nodiscard]] bool has_source(const std::string& type) const;
   // Asks each member's `$node`, this one's too. `done` follows the last `each`.

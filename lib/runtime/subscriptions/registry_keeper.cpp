@@ -121,6 +121,10 @@ Registry RegistryKeeper::with_own_news(std::int64_t now_ms) const {
                                      " error=the cluster has had 1023 subscriptions; reuse one");
   }
   for (const auto& [database, number] : timelines_) next.note_timeline(database, number);
+  for (const Subscription& one : next.all()) {
+    const DurableShard* const first = one.removed ? nullptr : parts_.first_shard(one.source);
+    if (first != nullptr) next.find_live(one.receiver, one.source)->note_epoch(first->epoch);
+  }
   const auto has_swept = [](const Subscription& one) {
     return !one.removed && one.sweep_from != "";
   };
@@ -145,7 +149,8 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
   if (read) {
     reads_.succeeded = reads_.begun;
     revision_ = loaded->at(0).revision;
-    owes_sweeps_ |= std::exchange(served_unread_, false) && *read != registry_;
+    // Even if this node knew the list, the shard's previous owner may not have.
+    owes_sweeps_ |= std::exchange(served_unread_, false) && !read->all().empty();
     adopt(std::move(*read));
     if (has_news_ || !edits_.empty()) return write();
     failure_ = {};
@@ -154,9 +159,8 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
   reads_.failed = reads_.begun;
   reads_.demanded = reads_.begun + 1;
   if (loaded && failure_.code() != read.error().code())
-    parts_.context.listener->log(
-        LogLevel::error, "subscription.stalled",
-        "error=" + read.error().message() + ", and then run `shardbusctl subscriptions recheck`");
+    parts_.context.listener->log(LogLevel::error, "subscription.stalled",
+                                 "error=" + read.error().message());
   end_changes(read.error());
 }
 

@@ -21,6 +21,13 @@ struct SubscriptionAdmin::Request {
         request.id = in.bytes(wire::kEntityIdBytesMax);
       } else if (key == "revision") {
         request.revision = in.uint();
+      } else if (key == "local") {
+        request.local = in.boolean();
+      } else if (key == "from") {
+        wire::read_array(in, 2, [&] {
+          request.from_due = static_cast<std::int64_t>(in.uint());
+          request.from_id = in.bytes(wire::kEntityIdBytesMax + 1);
+        });
       } else {
         return false;
       }
@@ -39,6 +46,9 @@ struct SubscriptionAdmin::Request {
   std::string receiver, source, action;
   std::optional<std::string> id;
   std::uint64_t revision = 0;
+  std::int64_t from_due = 0;
+  std::string from_id;
+  bool local = false;
 };
 
 void SubscriptionAdmin::on_call(std::string_view method, std::string_view payload,
@@ -55,6 +65,8 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
     const bool has_source = request->action == "skip" || request->action == "retry";
     return has_source ? unpark(*request, to) : change(*request, to);
   }
+  if (method == "backlog") return list_backlog(*request, to);
+  if (method == "confirm_subscription") return confirm(*request, to);
   Listing& listing = method == "parked_sources" ? with_failures_ : plain_;
   if (listing.callers.size() >= kCallersMax)
     return answer(to, {Errc::busy, "too many calls wait for the lag; ask less often"});
@@ -75,6 +87,47 @@ void SubscriptionAdmin::list(Listing& listing) {
     read ? survey_lag(parts_, keeper_, keeper_.registry().all(), listing.lists_failures, done)
          : done(read);
   });
+}
+
+void SubscriptionAdmin::list_backlog(const Request& request, const ReplyAddress& to) {
+  constexpr std::size_t kOpenPagesMax = 64;
+  const Subscription* const one = keeper_.registry().find(request.receiver, request.source);
+  if (one == nullptr || one->removed) return answer(to, request.unknown());
+  if (open_pages_ >= kOpenPagesMax)
+    return answer(to, {Errc::busy, "64 calls are reading a backlog; ask less often"});
+  BacklogQuery query = Mark::query(one->source, one->number);
+  query.from_due = std::clamp(request.from_due, query.from_due, query.to_due);
+  query.from_id = request.from_id;
+  ++open_pages_;
+  read_backlog_page(parts_, query, [this, to](const Result<std::string>& page) {
+    --open_pages_;
+    page ? parts_.entities.calls.answer(to, {Errc::ok, {}, *page}) : answer(to, page.error());
+  });
+}
+
+// Only the owner of the first shard knows whether its lease still has to call for a sweep.
+void SubscriptionAdmin::confirm(const Request& request, const ReplyAddress& to) {
+  static constexpr std::string_view kYes = "\xc3", kNo = "\xc2";
+  const Subscription* const one = keeper_.registry().find(request.receiver, request.source);
+  const DurableShard* const first = parts_.first_shard(request.source);
+  const auto noted =
+      std::make_shared<bool>(one != nullptr && first != nullptr && one->epoch >= first->epoch);
+  const auto done = [this, to, noted] {
+    parts_.entities.calls.answer(to, {Errc::ok, {}, *noted ? kYes : kNo});
+  };
+  if (request.local || *noted) return done();
+  std::string forwarded;
+  wire::Writer out(forwarded);
+  out.map(3);
+  out.str("receiver");
+  out.str(request.receiver);
+  out.str("source");
+  out.str(request.source);
+  out.str("local");
+  out.boolean(true);
+  parts_.ask_members(
+      "confirm_subscription", forwarded,
+      [noted](const ReplyView& reply) { *noted |= reply.ok() && reply.payload == kYes; }, done);
 }
 
 void SubscriptionAdmin::tick() {

@@ -26,6 +26,8 @@ class SubscriptionAdmin {
 
   void warn_of_missing_sources(const std::vector<Subscription>& own);
   void list(Listing& listing);
+  void list_backlog(const Request& request, const ReplyAddress& to);
+  void confirm(const Request& request, const ReplyAddress& to);
   void change(const Request& request, const ReplyAddress& to);
   void unpark(const Request& request, const ReplyAddress& to);
   void answer(const ReplyAddress& to, const Status& outcome);
@@ -34,6 +36,7 @@ class SubscriptionAdmin {
   RegistryKeeper& keeper_;
   Listing plain_, with_failures_{true};
   std::string recent_lag_ = "\x90";
+  std::size_t open_pages_ = 0;
   Time next_survey_{};
   std::map<std::uint32_t, std::uint64_t> sourceless_;  // surveys in a row, by subscription
 };

@@ -17,13 +17,6 @@ Delivery delivery_of(const Letter& letter) {
   return Delivery::decode(wire::parse_headers(letter.message().headers).event).value();
 }
 
-// One of the two then remembers commits that may be lost.
-bool is_from_other_timeline(const Record& record, const wire::Headers& headers) {
-  const auto [database, number] = headers.timeline;
-  const store::Timeline& own = record.shard.timeline;
-  return number != 0 && database == own.database && number != own.number;
-}
-
 // What this node does for one subscription.
 struct Work {
   std::shared_ptr<Flow> flow;
@@ -67,7 +60,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     const wire::Headers headers = wire::parse_headers(letter.message().headers);
     const std::optional<Delivery> delivery = Delivery::decode(headers.event);
     return delivery && letter.message().method != kControlMethod && record.loaded &&
-           !is_from_other_timeline(record, headers) &&
+           !record.shard.diverges(headers) &&
            Cursors::continues(record, *delivery, work.turns.front()->number);
   }
 
@@ -117,7 +110,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
 
   [[nodiscard]] bool is_busy() const override {
     const auto awaits_sweep = [this](const Subscription& one) {
-      return !one.removed && one.sweep_from && parts_.has_source(one.source);
+      return one.is_sweeping() && parts_.has_source(one.source);
     };
     const auto sends = [](const Work& work) {
       return work.flow &&
@@ -164,7 +157,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     const wire::Headers headers = wire::parse_headers(letter.message().headers);
     const std::optional<Delivery> delivery = Delivery::decode(headers.event);
     if (!delivery) return OwnedReply{Errc::malformed, "the header `$event` cannot be read"};
-    if (is_from_other_timeline(record, headers))
+    if (record.shard.diverges(headers))
       return OwnedReply{Errc::store_unavailable, "the database has failed over"};
     if (delivery->kind <= Delivery::Kind::probe)
       return cursors_.screen(record, *delivery, letter.message().method != kControlMethod);
@@ -209,7 +202,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   }
 
   void review_sweep(Work& work, const Subscription* one) {
-    const bool sweeps = one != nullptr && !one->removed && one->sweep_from &&
+    const bool sweeps = one != nullptr && one->is_sweeping() &&
                         !parts_.context.has_member_before_0_4 && parts_.has_source(one->source) &&
                         parts_.has_first_shard(one->source);
     if (work.sweep && (!sweeps || !work.sweep->is_for(*one))) work.sweep.reset();

@@ -1,4 +1,4 @@
-// One source and one receiver in databases of their own, each of which may lose commits. Deliveries
+// One source and one receiver, whose databases may lose commits, alone or together. Deliveries
 // are lost, repeated and reordered, and the source trims, erases and forgets what it knew.
 #include <gtest/gtest.h>
 
@@ -10,7 +10,9 @@ namespace {
 
 enum class BrokenRule : std::uint8_t {
   none,
+  uncommitted_sent,
   cursor_unchecked,
+  timeline_unchecked,
   history_uncompared,
   mark_removed_early,
   trim_unspared,
@@ -24,7 +26,12 @@ class DeliveryModel {
   // Whether the receiver ends with the source's history, and was told of a loss only for a reason.
   bool holds() {
     for (int step = 0; step < 200; ++step) act();
-    for (int step = 0; step < 2000 && source_.mark; ++step) send(true);
+    drain();
+    copies_ = {source_, receiver_};
+    append(false);
+    drain();
+    if (rolls_back_) roll_back();  // with no mark, and no later event to bring one
+    drain();
     return !source_.mark && receiver_.seen == source_.history && (rolled_back_ || !was_reset_);
   }
 
@@ -33,6 +40,7 @@ class DeliveryModel {
     Cursor from, to;
     std::int64_t event = 0;
     std::string_view notice;
+    std::uint64_t timeline = 0;
   };
   struct StoredSource {
     std::vector<std::int64_t> history;  // the time of each revision; 0 for an erase
@@ -47,11 +55,21 @@ class DeliveryModel {
   void act() {
     const std::uint64_t choice = random_.below(100);
     if (choice < 30) return append(!rolls_back_ && choice < 4);
+    if (choice < 33) return lose_commit();
     if (choice < 70) return send(false);
     if (choice < 85 && !delayed_.empty())
       return (void)receive(delayed_[random_.below(delayed_.size())]);
     if (choice < 92 || !rolls_back_) return progress_.reset();
     if (choice < 97) return (void)(copies_ = {source_, receiver_});
+    roll_back();
+  }
+
+  void drain() {
+    for (int step = 0; step < 2000 && source_.mark; ++step) send(true);
+  }
+
+  void roll_back() {
+    if (shares_database_) return fail_over();
     random_.chance(0.5) ? (void)(source_ = copies_.first) : (void)(receiver_ = copies_.second);
     rolled_back_ = true;
     delayed_.clear();  // they expire
@@ -59,10 +77,26 @@ class DeliveryModel {
     if (broken_ != BrokenRule::no_sweep) source_.mark = Mark{.intact = source_.history.size()};
   }
 
+  void lose_commit() {
+    const StoredSource committed = source_;
+    append(false);
+    if (broken_ == BrokenRule::uncommitted_sent) send(false);
+    source_ = committed;
+    progress_.reset();
+  }
+
+  // Both go back together, so neither a sweep nor a reset is needed, and old deliveries may arrive.
+  void fail_over() {
+    std::tie(source_, receiver_) = copies_;
+    progress_.reset();
+    ++timeline_;
+  }
+
   void append(bool erases) {
     const std::uint64_t revision = source_.history.size();
     if (!source_.mark) source_.mark = Mark{.acknowledged = revision, .intact = revision};
     source_.history.push_back(erases ? 0 : ++clock_);
+    if (erases) source_.mark->erased = revision + 1;
     if (rolls_back_ || random_.chance(0.7)) return;
     const std::uint64_t allowed = broken_ == BrokenRule::trim_unspared
                                       ? revision + 1
@@ -93,7 +127,8 @@ class DeliveryModel {
     if (plan.kind == Plan::Kind::rest) return rest();
     for (std::size_t i = 0; i < std::max<std::size_t>(plan.events.size(), 1); ++i) {
       delayed_.push_back({progress_->cursor, plan.after(i + 1),
-                          plan.events.empty() ? 0 : std::stoll(plan.events[i].data), plan.notice});
+                          plan.events.empty() ? 0 : std::stoll(plan.events[i].data), plan.notice,
+                          timeline_});
       if (!reliably && random_.chance(0.3)) return;
       const bool applied = receive(delayed_.back());
       progress_->confirm(receiver_.cursor);
@@ -109,6 +144,7 @@ class DeliveryModel {
   }
 
   bool receive(const Sent& sent) {
+    if (sent.timeline != timeline_ && broken_ != BrokenRule::timeline_unchecked) return false;
     if (!receiver_.cursor.matches(sent.from) && broken_ != BrokenRule::cursor_unchecked)
       return false;
     was_reset_ |= sent.notice == "changed" || sent.notice == "expired";
@@ -124,6 +160,7 @@ class DeliveryModel {
   Random random_;
   const BrokenRule broken_;
   const bool rolls_back_ = random_.chance(0.5);  // otherwise it trims and erases
+  const bool shares_database_ = random_.chance(0.3);
   const Subscription subscription_{
       .spec = {.after = SubscriptionSpec::After::oldest, .on_notice = "note"}};
   StoredSource source_;
@@ -132,6 +169,7 @@ class DeliveryModel {
   std::optional<Progress> progress_;
   std::vector<Sent> delayed_;
   std::int64_t clock_ = 0;
+  std::uint64_t timeline_ = 1;
   bool rolled_back_ = false, was_reset_ = false;
 };
 
@@ -142,8 +180,8 @@ TEST(SubscriptionModel, TheReceiverEndsWithTheHistoryOfItsSource) {
 
 TEST(SubscriptionModel, EachBrokenRuleIsNoticed) {
   using enum BrokenRule;
-  for (const BrokenRule rule :
-       {cursor_unchecked, history_uncompared, mark_removed_early, trim_unspared, no_sweep}) {
+  for (const BrokenRule rule : {uncommitted_sent, cursor_unchecked, timeline_unchecked,
+                                history_uncompared, mark_removed_early, trim_unspared, no_sweep}) {
     int failures = 0;
     for (std::uint64_t seed = 1; seed <= 1000; ++seed)
       failures += DeliveryModel(seed, rule).holds() ? 0 : 1;
@@ -162,6 +200,30 @@ TEST(SubscriptionMark, SparesEventsOnlyWithinItsLimits) {
   const Plan plan = plan_delivery({Subscription{}, mark, 50}, progress, {});
   EXPECT_EQ(plan.kind, Plan::Kind::park);
   EXPECT_EQ(plan.error.code(), Errc::history_expired);
+}
+
+TEST(SubscriptionMark, AHoleIsAnEraseOnlyIfTheMarkKnowsOfOne) {
+  const auto notice = [](std::uint64_t erased) {
+    Progress progress{{{.revision = 5}}, true};
+    const Mark mark{.acknowledged = 5, .intact = 5, .erased = erased};
+    return plan_delivery({Subscription{}, mark, 8}, progress, {}).notice;
+  };
+  EXPECT_EQ(notice(8), "erased");
+  EXPECT_EQ(notice(0), "expired");
+}
+
+TEST(SubscriptionMark, ASnapshotThatItHasMissedMayHaveTrimmed) {
+  Progress progress{{{.revision = 3}}, true};
+  const Mark mark{.intact = 8};
+  EXPECT_EQ(plan_delivery({Subscription{}, mark, 8}, progress, {8, true}).notice, "expired");
+}
+
+TEST(SubscriptionRegistry, OnlyAnEpochThatWasLeftOutCallsForASweep) {
+  Subscription one;
+  for (const std::uint64_t epoch : {7U, 7U, 8U, 7U, 9U}) one.note_epoch(epoch);
+  EXPECT_FALSE(one.is_sweeping());
+  one.note_epoch(11);
+  EXPECT_TRUE(one.is_sweeping());
 }
 
 }  // namespace

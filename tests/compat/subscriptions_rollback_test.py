@@ -1,0 +1,68 @@
+"""Subscriptions through a rollback to 0.3.0, whose brokers write events without marking them."""
+
+import pytest
+import shardbus
+from mixed_cluster import Mixed
+from waiting import wait_until
+
+
+@shardbus.define("revisions", shards=2)
+class Revisions:
+    state: list[int]
+
+    @shardbus.subscribes("counter")
+    def record(self, item):
+        self.state.append(item.revision)
+
+    @shardbus.read_only
+    def get(self):
+        return self.state
+
+
+def add(node, ids):
+    for entity in ids:
+        node.ask("counter", entity, "add", {"amount": 1})
+
+
+def received(node, ids):
+    with shardbus.Worker(node.address, [Revisions]):
+        node.ctl_json("subscriptions", "wait", "revisions", "counter")
+        found = [node.client.entity("revisions", entity).ask("get") for entity in ids]
+        wait_until(lambda: node.admin("subscriptions")[0]["sources"] == 0, "no mark is left")
+    return found
+
+
+@pytest.mark.parametrize("rolling", [False, True])
+def test_the_next_upgrade_delivers_what_was_written_in_between(new_database, rolling):
+    def replace(node, name):
+        assert rolling or node.stop() == 0
+        successor = cluster.add(name)
+        cluster.wait_settled()
+        assert not rolling or node.stop() == 0
+        cluster.wait_settled()
+        return successor
+
+    with Mixed("--store", new_database(), "--builtin-persistence", "events") as cluster:
+        node = cluster.add("new")
+        add(node, "ab")
+        assert received(node, "ab") == [[1], [1]]
+        node = replace(node, "old")
+        add(node, "bc")
+        assert received(replace(node, "newer"), "abc") == [[1], [1, 2], [1]]
+
+
+def test_events_that_were_trimmed_in_between_are_no_silent_gap(new_database):
+    with Mixed("--store", new_database(), "--builtin-persistence", "events",
+               "--builtin-snapshot-every", "2", "--builtin-keep-events", "1") as cluster:
+        node = cluster.add("new")
+        add(node, "a")
+        assert received(node, "a") == [[1]]
+        for successor in ("old", "newer"):
+            add(node, "aaaa")
+            assert node.stop() == 0
+            node = cluster.add(successor)
+        add(node, "aaaa")
+        cluster.worker(node, [Revisions])
+        wait_until(lambda: (row := node.admin("subscriptions")[0])["parked"] == row["sources"])
+        assert node.client.entity("revisions", "a").ask("get") == [1]
+        assert "history_expired" in node.ctl("subscriptions").stdout
