@@ -26,6 +26,32 @@ constexpr const char* kGrantSql = R"(
   SET epoch = epoch + 1, owner = ?3, owner_name = ?4, incarnation = ?5, pinned = ?6, held = 1
   WHERE NOT held OR owner = ?3 OR (owner = ?7 AND NOT pinned))";
 
+// `shared`: the type, id, epoch and time. A statement with many rows opens its table and index
+// once. A failure ends the transaction anyway, so OR FAIL only saves the statement's own journal.
+void insert_events(Connection& db, SqlValues shared, std::span<const Event> events) {
+  constexpr std::size_t kRows = 16;
+  static constexpr const char* kOneSql =
+      "INSERT OR FAIL INTO events (type, id, epoch, time_ms, revision, version, checksum, data) "
+      "VALUES (?1, ?2, ?3, ?4, ?, ?, ?, ?)";
+  static constexpr auto kManySql = [] {
+    std::array<char, 1024> sql{};
+    char* end = std::ranges::copy(std::string_view(kOneSql), sql.data()).out;
+    for (std::size_t row = 1; row < kRows; ++row)
+      end = std::ranges::copy(std::string_view(", (?1, ?2, ?3, ?4, ?, ?, ?, ?)"), end).out;
+    return sql;
+  }();
+  std::vector<SqlValue> values;
+  while (!events.empty()) {
+    const std::size_t rows = events.size() >= kRows ? kRows : 1;
+    values.reserve(shared.size() + 4 * rows);
+    values.assign(shared);
+    for (const Event& event : events.first(rows))
+      values.insert(values.end(), {event.revision, event.version, checksum_of(event), event.data});
+    db.query_with(rows == 1 ? kOneSql : kManySql.data(), values).next();
+    events = events.subspan(rows);
+  }
+}
+
 }  // namespace
 
 Tables::Type& Tables::type(const std::string& name) {
@@ -161,11 +187,7 @@ void Tables::write_entity(const Fence& fence, const EntityWrite& write, std::int
     db_.run("DELETE FROM events WHERE type = ? AND id = ? AND revision <= ?",
             {of, write.id, sql_bound(write.remove_events_to)});
   }
-  for (const Event& event : write.events) {
-    db_.run("INSERT INTO events VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-            {of, write.id, event.revision, fence.epoch, now_ms_, event.version, checksum_of(event),
-             event.data});
-  }
+  insert_events(db_, {of, write.id, fence.epoch, now_ms_}, write.events);
   for (const Operation& operation : write.operations) {
     db_.run("REPLACE INTO operations VALUES (?, ?, ?, ?, ?, ?, ?)",
             {of, write.id, operation.id,
