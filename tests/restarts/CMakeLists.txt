@@ -3,6 +3,7 @@
 set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(restarts handshake SCRIPT handshake_test.py)
 shardbus_python_test(restarts few_workers SCRIPT few_workers_test.py)
+shardbus_python_test(restarts last_worker SCRIPT last_worker_test.py)
 shardbus_python_test(restarts short SCRIPT rolling_test.py ARGS -k short)
 foreach(variant IN ITEMS plain delayed)
   shardbus_python_test(restarts ${variant} SCRIPT rolling_test.py ARGS -k ${variant} FULL COST 900)

@@ -148,29 +148,3 @@ def test_a_hook_gets_its_own_time_after_a_long_handler(stops):
         time.sleep(3.5)  # so that handoff_timeout ends during the hook
         site.release()
         stopping.join()
-
-
-@pytest.mark.parametrize("names", ["a", "ab"])
-def test_the_only_worker_gets_its_queued_tells_although_all_its_nodes_stop(names):
-    seen = []
-
-    @shardbus.host("slow", shards=1)
-    class Slow:
-        def take(self, number):
-            time.sleep(0.02)
-            seen.append(number)
-
-    with Cluster("--builtin-types=false", "--leave-timeout=600s", *PATIENT) as cluster:
-        a, b = cluster.add("a"), cluster.define("b", listen=f"tcp://127.0.0.1:{free_port()}")
-        known = [cluster[name] for name in names]
-        cluster.enter_context(shardbus.Worker([node.address for node in known], [Slow]))
-        cluster.wait(types=["slow"])
-        b.start()
-        cluster.wait()
-        for number in range(100):
-            a.client.entity("slow", "").tell("take", {"number": number})
-        a.client.flush(PATIENCE)
-        for node in known:
-            node.daemon.terminate()
-        assert {node.wait_ended() for node in known} == {0}
-    assert seen == list(range(100))

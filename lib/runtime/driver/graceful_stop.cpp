@@ -42,21 +42,14 @@ bool buffers_messages(DataParts& parts) {
          });
 }
 
-// Such a worker may know no other node, or those may be stopping too.
-bool has_tells_for_last_worker(DataParts& parts, Time until) {
-  if (parts.links.members().empty()) return false;
+bool has_tells(Work& work, Time until) {
   const auto is_owed = [until](const Letter& one) {
     return one.kept.asker() == kNoNode && one.progress.tick == 0 && one.queued <= until;
   };
-  return std::ranges::any_of(parts.entities.table.works(), [&](const std::unique_ptr<Work>& work) {
-    if (work->cell == nullptr || work->shard->local() || work->lacks_host() ||
-        parts.catalog.hosted_elsewhere(work->shard->kind.info->name))
-      return false;
-    return work->mailbox.find(is_owed) != nullptr ||
-           std::ranges::any_of(work->turns, [&](const std::shared_ptr<Turn>& turn) {
-             return turn->letters.find(is_owed) != nullptr;
-           });
-  });
+  return work.mailbox.find(is_owed) != nullptr ||
+         std::ranges::any_of(work.turns, [&](const std::shared_ptr<Turn>& turn) {
+           return turn->letters.find(is_owed) != nullptr;
+         });
 }
 
 // A node that has left hears of no deaths, so its links are its only failure detector.
@@ -79,11 +72,37 @@ std::string unread_replies(const Sessions& sessions) {
 }  // namespace
 
 bool GracefulStop::may_begin(DataPlane& plane, Time now, Time deadline, bool has_input) {
+  if (tells_until_ == kNever) {
+    earlier_fault_ = plane.parts().entities.faults.last_serial();
+    earlier_lost_tells_ = plane.parts().entities.faults.lost_tells();
+  }
   if (std::exchange(has_input_, has_input) || tells_until_ == kNever) tells_until_ = now;
   begins_ = std::min(begins_, now + (deadline - now) / 2);
-  if (now < begins_ && !has_input && !has_tells_for_last_worker(plane.parts(), tells_until_))
-    begins_ = now;
+  if (now < begins_ && !owes_last_workers(plane, now) && !has_input) begins_ = now;
   return now >= begins_;
+}
+
+// Such workers may know no other node, or those may be stopping too. While one restarts, its tells
+// leave their mailboxes, and later come back like new ones.
+bool GracefulStop::owes_last_workers(DataPlane& plane, Time now) {
+  DataParts& parts = plane.parts();
+  if (parts.links.members().empty()) return false;
+  const auto is_awaited_tell = [&](const wire::Message& one) {
+    return one.kind == wire::Kind::tell && owed_types_.contains(one.type) &&
+           !parts.catalog.hosted_elsewhere(one.type);
+  };
+  bool owes = !owed_types_.empty() && std::ranges::any_of(parts.held.messages(), is_awaited_tell);
+  if (std::exchange(buffered_tells_, owes)) tells_until_ = now;
+  for (const std::unique_ptr<Work>& work : parts.entities.table.works()) {
+    if (work->cell == nullptr || work->shard->local()) continue;
+    const std::string& type = work->shard->kind.info->name;
+    const bool lacks_release = work->lacks_host() && work->shard->pause != Pause::no_host;
+    if (lacks_release || parts.catalog.hosted_elsewhere(type) || !has_tells(*work, tells_until_))
+      continue;
+    owed_types_.insert(type);
+    owes = true;
+  }
+  return owes;
 }
 
 GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool has_input) {
@@ -91,11 +110,7 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   has_input_ = has_input;
   DataParts& parts = plane.parts();
   const Time now = parts.context.now;
-  if (asks_until_ == kNever) {
-    asks_until_ = now;
-    earlier_fault_ = parts.entities.faults.last_serial();
-    earlier_lost_tells_ = parts.entities.faults.lost_tells();
-  }
+  if (asks_until_ == kNever) asks_until_ = now;
   deadline_ = std::min(deadline_, deadline);
   parts.entities.deadlines.leave_by(deadline_);
   if (parts.standing.handed_over) {

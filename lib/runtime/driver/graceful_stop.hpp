@@ -46,6 +46,7 @@ class GracefulStop {
   [[nodiscard]] std::string_view waits_for() const { return waits_for_; }
 
  private:
+  bool owes_last_workers(DataPlane& plane, Time now);
   void hand_over(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);
   std::string_view finish_work(DataPlane& plane);
@@ -55,8 +56,10 @@ class GracefulStop {
   Progress progress_;
   std::string_view waits_for_ = "the handoff of its shards";
   Time deadline_ = kNever, begins_ = kNever;
-  Time tells_until_ = kNever;  // later tells do not delay the beginning
-  Time asks_until_ = kNever;   // later asks do not keep shards here; kNever: not begun
+  Time tells_until_ = kNever;                      // later tells do not delay the beginning
+  std::set<std::string, std::less<>> owed_types_;  // whose tells have delayed it
+  bool buffered_tells_ = false;
+  Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
   bool calls_ended_ = false, outbox_settled_ = false;
   bool was_idle_ = false, has_input_ = false;
   std::optional<std::set<std::uint64_t>> own_asks_;  // the slots that the stop waits for
