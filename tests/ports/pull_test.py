@@ -142,15 +142,15 @@ def test_a_graceful_stop_stores_and_publishes_all_that_was_sent(cluster, sockets
 
 
 def test_a_node_that_leaves_hands_its_input_to_the_others(cluster, sockets, postgres):
-    cluster.flags += flags(postgres.new_database())
-    cluster.define("a")
-    cluster.define("b", "--client-rate", "5", "--leave-timeout", "60s")
+    cluster.flags += [*flags(postgres.new_database()), "--client-rate", "5",
+                      "--leave-timeout", "60s"]
     stays, leaves = cluster.form("a", "b")
     readers = [sockets.sub(node.daemon) for node in cluster]
     with zmq.Context() as context, context.socket(zmq.PUSH) as sender:
         sender.connect(leaves.daemon.fields["pull"])
         for topic in "abcdefgh":
             push(sender, range(600), topic)
+    wait_until(lambda: leaves.counter("pull_waiting"))
     assert leaves.stop() == 0
     for topic in "abcdefgh":
         wait_until(lambda topic=topic: values(stays, topic) == list(range(600)))
