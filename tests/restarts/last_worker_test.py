@@ -1,5 +1,6 @@
 """A node stops with a backlog of tells for a type whose only worker it has."""
 
+import threading
 import time
 
 import pytest
@@ -18,13 +19,14 @@ class Backlog(Cluster):
 
     def __init__(self, *flags, declare=shardbus.host):
         super().__init__("--builtin-types=false", "--leave-timeout=600s", *PATIENT, *flags)
-        self.seen = seen = []
+        self.seen, self.filled = seen, filled = [], threading.Event()
 
         @declare("slow", shards=1)
         class Slow:
             state: int
 
             def take(self, number: int):
+                assert filled.wait(PATIENCE)
                 time.sleep(0.01)
                 seen.append(number)
 
@@ -41,6 +43,7 @@ class Backlog(Cluster):
         for number in TELLS:
             a.client.entity("slow", "").tell("take", {"number": number})
         a.client.flush(PATIENCE)
+        self.filled.set()
         return worker
 
 
