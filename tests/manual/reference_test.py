@@ -33,7 +33,7 @@ def pages(tmp_path_factory):
 def test_every_public_comment_appears(pages):
     headers = [path.read_text() for path in (*INCLUDE.glob("*.hpp"), *INCLUDE.glob("c/*.h"))]
     public = "".join(HIDDEN.sub("", header) for header in headers if "A detail of" not in header)
-    comments = re.findall(r"// (?!namespace|NOLINT|IWYU|---)(.*)", public)
+    comments = re.findall(r"// (?!namespace|NOLINT|IWYU|---)(?:- )?(.*)", public)
     assert len(comments) > 1000
     shown = text_of("".join(pages))
     assert [comment for comment in comments if letters(comment) not in shown] == []
