@@ -17,6 +17,9 @@ from .records import record_of
 from .sharing import has_second_holder, is_mutable, mutable_parts, owned_by
 from .stand_in import Place, near_parts
 
+# Python 3.14 compiles a class's annotations into a function that assigns to the key "state".
+_NOT_HANDLERS = ("__init__", "load", "__annotate_func__", "__annotate__")
+
 
 def _children(value: Any) -> dict[Any, Any]:
     if isinstance(value, (list, tuple, collections.deque)):
@@ -98,7 +101,7 @@ def assigned_by(function: Any) -> set[Any]:
 def _stay_together(cls: type, one: Place, other: Place) -> bool:
     """False if a method replaces only one of them, as with settings and their defaults."""
     methods = [member for base in cls.__mro__ for name, member in vars(base).items()
-               if type(member) is type(_put) and name not in ("__init__", "load")]
+               if type(member) is type(_put) and name not in _NOT_HANDLERS]
     return all(names.isdisjoint(one) == names.isdisjoint(other)
                for names in map(assigned_by, methods))
 
