@@ -30,7 +30,7 @@ def run_example(folder, address):
     worker, ask = ([folder / "venv/bin/python", "-m", "shardbus", "--connect", address,
                     *words.split()]
                    for words in re.findall(r"^python3 -m shardbus (.*wallet.*)$",
-                                           readme.read_text(), re.M))
+                                           readme_blocks(readme, "sh")[1], re.M))
     with subprocess.Popen(worker, cwd=folder) as process:
         try:
             assert [run(*ask, "--timeout", "60", cwd=folder) for _ in range(2)] == ["5\n", "10\n"]
