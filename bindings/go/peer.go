@@ -28,9 +28,9 @@ type peer struct {
 	mismatch        *Error      // why its defined types are refused, until a node accepts them
 	mismatches      chan *Error // has that error once, for RunUntilSignal
 	leaving, closed bool
-	farewell        []byte // the empty OFFER of a worker that is leaving
-	loss            *Error // the first one during its stop
-	lost            lostStates
+	stopsAt         time.Time // of a worker that is leaving; zero if it has no deadline
+	loss            *Error    // the first one during its stop
+	lost            stopLosses
 	queue           list.List // of *message, waiting for a session or credit
 	queuedTells     amount
 	asks            map[uint64]*message // sent and unanswered
@@ -91,7 +91,7 @@ func (p *peer) beginSession(ctx context.Context, endpoint string, hello, last []
 
 func (p *peer) sessionOpened(s *session) {
 	if p.leaving { // it has handed its entities back, or lost them
-		s.send(p.farewell)
+		s.offerNothing(p.stopsAt)
 	}
 	p.session, p.problem, p.refused = s, nil, false
 	p.setMismatch(nil)

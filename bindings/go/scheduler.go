@@ -107,20 +107,20 @@ func (s *scheduler) take(e envelope) {
 		s.parts.acknowledged(body)
 	case map[target]bool:
 		s.overflowing = body
-	case lostStates:
-		s.noteLostStates(body)
+	case stopLosses:
+		s.noteLosses(body)
 	}
 }
 
-func (s *scheduler) noteLostStates(lost lostStates) {
+func (s *scheduler) noteLosses(lost stopLosses) {
 	for name, k := range s.session.peer.hosted {
 		if k.stateless { // the node cannot tell its empty struct from a state
-			delete(lost, name)
+			delete(lost.states, name)
 		}
 	}
-	if len(lost) > 0 {
+	if text := lost.describe(); text != "" {
 		s.session.peer.lost = lost
-		s.session.peer.logf("shardbus: %s", lost.describe())
+		s.session.peer.logf("shardbus: %s", text)
 	}
 }
 

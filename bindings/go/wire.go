@@ -98,8 +98,11 @@ type refusal struct {
 	retryAfter time.Duration
 }
 
-// lostStates is the body of GOODBYE: the in-memory states that had no other host, by type.
-type lostStates map[string]int
+// stopLosses is the body of GOODBYE: what had no other host than the stopping worker.
+type stopLosses struct {
+	states map[string]int // in memory, by type
+	tells  uint64         // for which it had no time
+}
 
 // target names an entity, or with `all` every entity of a type.
 type target struct {
@@ -310,9 +313,9 @@ func (p *parser) body(kind uint64, items []any) any {
 		body := p.fields(items[3])
 		return refusal{p.failure(body["code"], body["text"]), p.duration(body["retry_after_ms"])}
 	case kindGoodbye:
-		lost := lostStates{}
+		lost := stopLosses{map[string]int{}, p.integer(or(p.pad(items, 0, 5)[4], uint64(0)))}
 		for name, count := range p.fields(items[3]) {
-			lost[name] = int(p.integer(count))
+			lost.states[name] = int(p.integer(count))
 		}
 		return lost
 	case kindCredit:

@@ -84,7 +84,7 @@ func (w *Worker) LostStates() map[string]int {
 	w.peer.mu.Lock()
 	defer w.peer.mu.Unlock()
 	counts := map[string]int{}
-	for name, count := range w.peer.lost {
+	for name, count := range w.peer.lost.states {
 		counts[name] = count
 	}
 	return counts
@@ -92,7 +92,7 @@ func (w *Worker) LostStates() map[string]int {
 
 // RunUntilSignal waits for SIGTERM, SIGINT or the end of ctx, and then stops the worker within the
 // timeout. It also returns after another goroutine's Stop. The error is that of Stop, or else
-// ErrUnknownOutcome if states were lost; pass it to log.Fatal, so that the exit code is not 0.
+// ErrUnknownOutcome if states or tells were lost; pass it to log.Fatal for an exit code of 1.
 // A second signal has its usual effect. If the nodes refuse a worker that has a type from Define,
 // it stops at once and returns their ErrConfigMismatch.
 func (w *Worker) RunUntilSignal(ctx context.Context, timeout time.Duration) error {
@@ -115,19 +115,40 @@ func (w *Worker) RunUntilSignal(ctx context.Context, timeout time.Duration) erro
 	if refusal != nil {
 		return refusal
 	}
-	if lost := lostStates(w.LostStates()); w.result == nil && len(lost) > 0 {
-		return fail(ErrUnknownOutcome, "%s", lost.describe())
+	w.peer.mu.Lock()
+	defer w.peer.mu.Unlock()
+	if text := w.peer.lost.describe(); w.result == nil && text != "" {
+		return fail(ErrUnknownOutcome, "%s", text)
 	}
 	return w.result
 }
 
-func (lost lostStates) describe() string {
-	var counts []string
-	for _, name := range sortedNames(lost) {
-		counts = append(counts, fmt.Sprintf("%d of %s", lost[name], name))
+// describe returns "" if nothing was lost.
+func (lost stopLosses) describe() string {
+	var counts, texts []string
+	for _, name := range sortedNames(lost.states) {
+		counts = append(counts, fmt.Sprintf("%d of %s", lost.states[name], name))
 	}
-	return "in-memory states were lost with their last host: " + strings.Join(counts, ", ") +
-		"; start another worker first, or set Persistence"
+	if len(counts) > 0 {
+		texts = append(texts, "in-memory states were lost with their last host: "+
+			strings.Join(counts, ", ")+"; start another worker first, or set Persistence")
+	}
+	if lost.tells > 0 {
+		texts = append(texts, fmt.Sprintf(
+			"the worker left %d tells unhandled as their last host; allow more time", lost.tells))
+	}
+	return strings.Join(texts, "; ")
+}
+
+func (s *session) offerNothing(deadline time.Time) {
+	switch left := millis(time.Until(deadline)); {
+	case deadline.IsZero(): // the node then ends a stuck handler
+		s.send(control(kindOffer, []any{}, true))
+	case s.welcome.close && left > 0:
+		s.send(control(kindOffer, []any{}, left))
+	default:
+		s.send(control(kindOffer, []any{}))
+	}
 }
 
 func (w *Worker) giveUp(unfinished []string) *Error {
@@ -151,12 +172,10 @@ func (w *Worker) handOff(ctx context.Context) *Error {
 		return nil
 	}
 	if !p.leaving {
-		p.leaving, p.farewell = true, control(kindOffer, []any{})
-		if _, bounded := ctx.Deadline(); !bounded { // the node then ends a stuck handler
-			p.farewell = control(kindOffer, []any{}, true)
-		}
+		p.leaving = true
+		p.stopsAt, _ = ctx.Deadline()
 		if p.session.phase == serving {
-			p.session.send(p.farewell)
+			p.session.offerNothing(p.stopsAt)
 		}
 		p.notify()
 	}

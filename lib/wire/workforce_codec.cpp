@@ -144,14 +144,33 @@ void read_process(Cursor& in, WorkerProcess& out) {
   }
 }
 
-void encode_goodbye(std::string& out, const std::map<std::string, std::size_t>& lost) {
+void encode_stop(std::string& out, const WorkerStop& stop) {
   Writer to(out);
-  to.envelope(Kind::goodbye, lost.empty() ? 0 : 1);
-  if (!lost.empty()) to.map(lost.size());
-  for (const auto& [type, states] : lost) {
+  to.envelope(Kind::offer, stop.time || stop.unbounded ? 2 : 1);
+  to.array(0);
+  if (stop.time) return to.uint(static_cast<std::uint64_t>(stop.time->count()));
+  if (stop.unbounded) to.boolean(true);
+}
+
+WorkerStop decode_stop(const Envelope& offer) {
+  if (offer.body_items < 2) return {};
+  Cursor from = body_of(offer, 2);
+  from.skip();
+  const std::uint64_t ms = std::min<std::uint64_t>(from.uint(), UINT32_MAX);
+  if (!from.ok()) return {.unbounded = true};
+  return {.time = std::chrono::milliseconds(ms)};
+}
+
+void encode_goodbye(std::string& out, const StopLosses& lost) {
+  Writer to(out);
+  if (lost.states.empty() && lost.tells == 0) return to.envelope(Kind::goodbye, 0);
+  to.envelope(Kind::goodbye, lost.tells == 0 ? 1 : 2);
+  to.map(lost.states.size());
+  for (const auto& [type, states] : lost.states) {
     to.str(type);
     to.uint(states);
   }
+  if (lost.tells > 0) to.uint(lost.tells);
 }
 
 std::string encode_dead_letter(const store::OutboxMessage& message, Errc code,

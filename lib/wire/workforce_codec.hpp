@@ -16,8 +16,20 @@ void read_workforce(Cursor& in, Workforce& out);
 void write_process(Writer& out, const WorkerProcess& process);
 void read_process(Cursor& in, WorkerProcess& out);
 
-// `lost`: in-memory states, by type.
-void encode_goodbye(std::string& out, const std::map<std::string, std::size_t>& lost);
+// What an empty OFFER says of the worker's stop.
+struct WorkerStop {
+  bool unbounded = false;
+  std::optional<std::chrono::milliseconds> time{};  // until its deadline
+};
+void encode_stop(std::string& out, const WorkerStop& stop);
+WorkerStop decode_stop(const Envelope& offer);
+
+// What had no other host than that worker.
+struct StopLosses {
+  std::map<std::string, std::size_t> states;  // in memory, by type
+  std::size_t tells = 0;                      // for which it had no time
+};
+void encode_goodbye(std::string& out, const StopLosses& lost);
 
 // The payload for the hook.
 std::string encode_dead_letter(const store::OutboxMessage& message, Errc code,

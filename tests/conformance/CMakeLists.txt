@@ -26,6 +26,7 @@ shardbus_python_test(conformance workers SCRIPT reads_test.py redelivered_test.p
                      COST 60)
 shardbus_python_test(conformance queries SCRIPT queries_test.py COST 20)
 shardbus_python_test(conformance drop SCRIPT drop_test.py COST 20)
+shardbus_python_test(conformance backlog SCRIPT backlog_test.py COST 60)
 shardbus_python_test(conformance delivery SCRIPT close_test.py enqueue_test.py moving_test.py
                      NEEDS conformance_runner COST 30)
 shardbus_python_test(conformance codecs REST *_values_test.py COST 30)

@@ -165,9 +165,9 @@ def test_a_node_that_leaves_hands_its_input_to_the_others(cluster, sockets, post
         (f"topic/{topic}/", value) for topic in "abcdefgh" for value in range(600)]
 
 
-@pytest.mark.parametrize(("names", "stopping", "share"), [
-    ("a", 1, 0.53), pytest.param("ab", 1, 0.53, marks=pytest.mark.full), ("ab", 2, 0.1)])
-def test_input_may_take_a_share_of_a_stop(cluster, postgres, names, stopping, share):
+@pytest.mark.parametrize(("names", "stopping"), [
+    ("a", 1), pytest.param("ab", 1, marks=pytest.mark.full), ("ab", 2)])
+def test_input_may_take_over_half_of_a_stop(cluster, postgres, names, stopping):
     deadline = 16 * SLOWER
     cluster.flags += [*flags(postgres.new_database()), "--buffered-messages", "64",
                       "--leave-timeout", f"{deadline}s"]
@@ -180,7 +180,7 @@ def test_input_may_take_a_share_of_a_stop(cluster, postgres, names, stopping, sh
             assert sent < 20_000, "the sender is never stopped"
             sender.send_multipart([b"slow", b"", b"take", msgpack.packb({"value": [sent]})])
             sent += 1
-    threading.Timer(share * deadline, released.set).start()
+    threading.Timer(0.53 * deadline, released.set).start()
     for node in nodes[-stopping:]:
         node.daemon.terminate()
     assert [node.wait_ended() for node in nodes[-stopping:]] == [0] * stopping

@@ -1,7 +1,8 @@
-"""A node stops with a backlog of tells for a type whose only worker it has."""
+"""A node, a worker or both stop with a backlog for a type that has no other host."""
 
 import threading
 import time
+from dataclasses import dataclass
 
 import pytest
 import shardbus
@@ -11,67 +12,185 @@ from postgres import Postgres
 from waiting import wait_until
 
 PATIENCE = 60
-TELLS = list(range(400))  # more than a stopping worker takes
+FLAGS = ("--builtin-types=false", "--leave-timeout=600s", *PATIENT)
+SIZES = [400, pytest.param(4000, marks=pytest.mark.full)]
+
+
+@dataclass
+class Count:
+    count: int = 0
 
 
 class Backlog(Cluster):
     """Has the nodes a and b, and a worker on a."""
 
-    def __init__(self, *flags, declare=shardbus.host):
-        super().__init__("--builtin-types=false", "--leave-timeout=600s", *PATIENT, *flags)
-        self.seen, self.filled = seen, filled = [], threading.Event()
+    def __init__(self, *flags, declare=shardbus.host, size=400):
+        super().__init__(*FLAGS, *flags)
+        self.sent, self.seen, self.hooks = list(range(size)), [], []
+        self.filled, self.pause = threading.Event(), 0.01
+        site = self
 
         @declare("slow", shards=1)
         class Slow:
-            state: int
+            state: Count
 
             def take(self, number: int):
-                assert filled.wait(PATIENCE)
-                time.sleep(0.01)
-                seen.append(number)
+                assert site.filled.wait(PATIENCE)
+                time.sleep(site.pause)
+                site.seen.append(number)
+                self.state.count += 1
+                return self.state.count
+
+            @shardbus.on_deactivate
+            def close(self, reason):
+                site.hooks.append(self.state.count)
 
         self.classes = [Slow]
 
     def fill(self, known="a"):
-        """Gives the worker, which has the addresses of the `known` nodes."""
-        a, b = self.add("a"), self.define("b", listen=f"tcp://127.0.0.1:{free_port()}")
+        """Gives the worker, which has the addresses of the `known` nodes. Node c is not started."""
+        a = self.add("a")
+        b, _ = (self.define(name, listen=f"tcp://127.0.0.1:{free_port()}") for name in "bc")
         addresses = [self[name].address for name in known]
         worker = self.enter_context(shardbus.Worker(addresses, self.classes))
         self.wait(types=["slow"])
         b.start()
         self.wait()
-        for number in TELLS:
+        for number in self.sent:
             a.client.entity("slow", "").tell("take", {"number": number})
         a.client.flush(PATIENCE)
         self.filled.set()
         return worker
 
+    def ask(self, number, node="b"):
+        entity = self[node].client.entity("slow", "")
+        return entity.ask_future("take", {"number": number}, timeout=PATIENCE)
 
+    def stop_a(self):
+        self["a"].daemon.terminate()
+        self["a"].daemon.wait_for_log("worker.taken_back")
+
+
+@pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("names", ["a", "ab"])
-def test_the_worker_gets_them_although_all_its_nodes_stop(names):
-    with Backlog() as site:
+def test_the_worker_gets_them_although_all_its_nodes_stop(names, size):
+    with Backlog(size=size) as site:
         site.fill(names)
         for name in names:
             site[name].daemon.terminate()
-        assert {site[name].wait_ended() for name in names} == {0}
-    assert site.seen == TELLS
+        assert {site[name].wait_ended(3 * PATIENCE) for name in names} == {0}
+    assert site.seen == site.sent and site.hooks[-1] == size
+
+
+def test_it_also_answers_the_asks_that_were_waiting():
+    with Backlog(size=0) as site:
+        site.fill()
+        site.pause = 0.05
+        asks = [site.ask(number, "a") for number in range(40)]
+        asks[0].result()
+        site["a"].daemon.terminate()
+        assert [ask.result() for ask in asks] == list(range(1, 41))
+        assert site["a"].wait_ended() == 0
+
+
+def test_a_backlog_does_not_delay_the_stop_if_its_worker_has_another_node():
+    with Backlog() as site:
+        site.pause = 0.5
+        site.fill("ab")
+        assert site["a"].stop() == 0
+        assert len(site.seen) < len(site.sent)
+        site.pause = 0
+        wait_until(lambda: site.seen == site.sent)
+
+
+def test_the_state_follows_a_worker_that_finds_another_node_later():
+    with Backlog("--handoff-timeout=30s") as site:
+        site.pause = 0.2
+        site.fill("ac")
+        site.stop_a()
+        site["c"].start()
+        site.pause = 0
+        assert site["a"].wait_ended() == 0
+        assert site.ask(400).result() == 401
+
+
+@pytest.mark.parametrize("size", SIZES)
+def test_a_stopping_worker_finishes_them(size):
+    with Backlog(size=size) as site:
+        assert not site.fill().stop(3 * PATIENCE).cut_work
+    assert site.seen == site.sent and site.hooks == [size]
+
+
+def test_a_worker_without_enough_time_runs_its_hooks_and_counts_the_rest():
+    with Backlog() as site:
+        site.pause = 0.05
+        report = site.fill().stop(8)
+        assert site.hooks == [len(site.seen)] and not report.abandoned
+        assert report.cut_work and report.unhandled_tells == len(site.sent) - len(site.seen)
+
+
+@pytest.mark.parametrize("declare", [shardbus.host, shardbus.define])
+def test_a_worker_that_stops_with_its_node_finishes_them(declare):
+    with Postgres() as server, Backlog("--store", server.url, declare=declare) as site:
+        worker = site.fill()
+        site.stop_a()
+        wait_until(lambda begun=len(site.seen): len(site.seen) > begun)
+        assert not worker.stop(PATIENCE).cut_work
+        assert site["a"].wait_ended() == 0
+    assert site.seen == site.sent
 
 
 def test_a_restarted_worker_gets_the_rest():
     with Postgres() as server, Backlog("--store", server.url, declare=shardbus.define) as site:
+        site.pause = 0.05
         worker = site.fill()
-        site["a"].daemon.terminate()
-        worker.stop(PATIENCE)
-        wait_until(lambda: "a" not in site["b"].owners("slow"), "the tells have left their mailbox")
+        site.stop_a()
+        assert not worker.stop(8).cut_work
+        site["a"].daemon.wait_for_log("worker.awaited")
+        site.pause = 0
         site.worker(site["a"], site.classes)
         assert site["a"].wait_ended() == 0
-    assert site.seen == TELLS
+    assert site.seen == site.sent
 
 
 def test_the_node_counts_those_that_end_with_the_worker():
     with Backlog() as site:
+        site.pause = 0.05
         worker = site.fill()
-        site["a"].daemon.terminate()
-        worker.stop(PATIENCE)
+        site.stop_a()
+        worker.stop(6)
         assert site["a"].wait_ended() == 6
-        assert f"{len(TELLS) - len(site.seen)} of the accepted messages" in site["a"].log()
+        assert f"{len(site.sent) - len(site.seen)} of the accepted messages" in site["a"].log()
+
+
+def test_an_idle_node_serves_the_backlog_of_one_that_stops_with_it():
+    filled, seen = threading.Event(), []
+
+    @shardbus.host("order", shards=1)
+    class Order:
+        def __init__(self, ctx):
+            self.ctx = ctx
+
+        def place(self, number: int):
+            assert filled.wait(PATIENCE)
+            time.sleep(1)  # longer than the coordinator's patience with an idle node
+            self.ctx.entity("stock", "").tell("take", {"number": number})
+
+    @shardbus.host("stock", shards=1)
+    class Stock:
+        def take(self, number: int):
+            seen.append(number)
+
+    with Cluster(*FLAGS) as site:
+        a, b = site.start("a", "b")
+        site.worker(a, [Order])
+        site.worker(b, [Stock])
+        site.wait(types=["order", "stock"])
+        for number in range(4):
+            a.client.entity("order", "").tell("place", {"number": number})
+        a.client.flush(PATIENCE)
+        a.daemon.terminate()
+        b.daemon.terminate()
+        filled.set()
+        assert [a.wait_ended(), b.wait_ended()] == [0, 0]
+    assert seen == list(range(4))

@@ -79,6 +79,7 @@ std::string replay_command(const ScenarioOptions& options, std::uint64_t seed, b
   if (options.quiescent) command += " --quiescent";
   if (options.subscriptions) command += " --subscriptions";
   if (options.followers) command += " --followers";
+  if (options.sticky_workers) command += " --sticky-workers";
   if (options.worker_slots) command += " --worker-slots";
   if (options.watches) command += " --watches";
   if (options.enqueue) command += " --enqueue";
@@ -316,6 +317,8 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--followers", run.scenario.followers, "as --durable, with followers of events");
   app.add_flag("--worker-slots", run.scenario.worker_slots,
                "Workers with few slots, and no rush hours.");
+  app.add_flag("--sticky-workers", run.scenario.sticky_workers,
+               "One worker, which first returns to the node that sent it away.");
   app.add_flag("--watches", run.scenario.watches, "The durable workload, with watchers.");
   app.add_flag("--enqueue", run.scenario.enqueue, "as --durable, with stored tells");
   app.add_flag("--slot-ids", run.scenario.slot_ids, "as --durable; retries use slot ids");

@@ -42,7 +42,6 @@ struct Node {
   Time judged{};           // when it looked last; of this machine's clock
   bool leaving = false;    // was told to; a late control loop may not know yet
   runtime::GracefulStop stop;
-  bool stop_waits = false;  // see GracefulStop::may_begin
   runtime::GracefulStop::Progress stopping;
   Time stop_deadline{}, next_stop_step{};     // of this machine's clock
   std::deque<std::function<void()>> inbox;    // what arrives while it stands still

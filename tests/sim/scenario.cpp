@@ -136,6 +136,7 @@ class Scenario {
       draw_peers(config);
       draw_floods(config);
     }
+    if (options_.sticky_workers) keep_one_sticky_worker(config);
     draw_firewall(config);
     draw_limits(config);
     config.data.traits.features.emplace_back(kCloseFeature);
@@ -155,6 +156,13 @@ class Scenario {
   }
 
   [[nodiscard]] Duration safety_phase() const { return bank_ ? kDurableSafetyPhase : kSafetyPhase; }
+
+  void keep_one_sticky_worker(WorldConfig& config) {
+    config.workload.sticky_workers = types_.back().attached = true;
+    workers_ = options_.versions ? 2 : 1;
+    config.data.client_credit = runtime::DataConfig{}.client_credit;  // see draw_floods
+    if (!mix_.resets_only) mix_.kinds.push_back(Fault::leave);
+  }
 
   void draw_autopilot(WorldConfig& config) {
     Random random(options_.seed ^ kAutopilotSalt);

@@ -29,6 +29,7 @@ struct ScenarioOptions {
   bool rollbacks = false;      // the bank, on a database that loses commits
   bool overload = false;
   bool worker_slots = false;
+  bool sticky_workers = false;
   bool followers = false;
   bool subscriptions = false;
   bool quiescent = false;

@@ -1,6 +1,7 @@
 #include "sim/worker_session.hpp"
 
 #include "sim/frame_text.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::sim {
 namespace {
@@ -77,7 +78,10 @@ void WorkerSession::crash() {
 
 void WorkerSession::leave() {
   if (!ready_ || std::exchange(leaving_, true)) return;
-  wire::encode_offer(unsent_, {});
+  wire::WorkerStop stop;
+  if (context_.workload.sticky_workers() && hello_.close)
+    stop.time = milliseconds(1 << context_.seed % 12);
+  wire::encode_stop(unsent_, stop);
   flush();
 }
 
@@ -169,6 +173,8 @@ void WorkerSession::on_envelope(const wire::Envelope& envelope) {
       welcome_ = decoded<wire::Welcome>(envelope);
       ready_ = true;
       since_ = heard_;
+      returns_ = 0;
+      if (node() == sent_away_by_) context_.ledger.count("workers_taken_back");
       on_pong();
       return heartbeat();
     case wire::Kind::ping:
@@ -180,6 +186,8 @@ void WorkerSession::on_envelope(const wire::Envelope& envelope) {
     case wire::Kind::drain:
       leaving_ = true;
       confirmed_ = false;
+      sent_away_by_ = node();
+      if (context_.workload.sticky_workers()) returns_ = 3;
       after(std::chrono::seconds(5), [this] { move_on(); });
       return send_empty(wire::Kind::fin);
     case wire::Kind::fin_ack:
@@ -190,7 +198,9 @@ void WorkerSession::on_envelope(const wire::Envelope& envelope) {
       send_empty(wire::Kind::goodbye);
       [[fallthrough]];
     case wire::Kind::reject:
-      return reconnect(machine_ + 1);
+      if (returns_ == 0) return reconnect(machine_ + 1);
+      --returns_;
+      return reconnect(machine_);
     default:
       return host_.on_envelope(envelope);
   }

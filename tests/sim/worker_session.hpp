@@ -90,6 +90,8 @@ class WorkerSession final : private FrontWires::Peer {
   wire::Hello hello_;
   Host& host_;
   int machine_;
+  NodeKey sent_away_by_;
+  int returns_ = 0;                // how often it will try that node again
   FrontWires::Socket socket_ = 0;  // one per session; 0: between two
   WorkerSlots slots_;
   wire::Welcome welcome_;

@@ -19,13 +19,14 @@
 namespace shardbus::sim {
 
 struct WorkloadConfig {
-  std::uint32_t entities = 0;  // 0: nobody calls
-  Duration pace{};             // mean time between two bursts of one node
-  bool patient = false;        // asks wait for as long as any fault could take
-  bool threaded = false;       // handlers run in a pool, and take their time
-  bool increments = false;     // only where no host fails or is stopped by force
-  bool overloads = false;      // see Workload::is_rush_hour
-  bool worker_slots = false;   // most workers declare a few slots
+  std::uint32_t entities = 0;   // 0: nobody calls
+  Duration pace{};              // mean time between two bursts of one node
+  bool patient = false;         // asks wait for as long as any fault could take
+  bool threaded = false;        // handlers run in a pool, and take their time
+  bool increments = false;      // only where no host fails or is stopped by force
+  bool overloads = false;       // see Workload::is_rush_hour
+  bool sticky_workers = false;  // as behind a load balancer that keeps choosing the same node
+  bool worker_slots = false;    // most workers declare a few slots
   bool floods = false;  // handlers are slow, and callers send more tells than the buffers hold
   Features features;
 };
@@ -77,6 +78,7 @@ class Workload {
   [[nodiscard]] LifecycleLedger& lifecycle() { return lifecycle_; }
   [[nodiscard]] Increments& increments() { return increments_; }
   [[nodiscard]] bool overloads() const { return config_.overloads; }
+  [[nodiscard]] bool sticky_workers() const { return config_.sticky_workers; }
   [[nodiscard]] bool worker_slots() const { return config_.worker_slots; }
   // For one second in four, handlers are slow and calls come in bursts.
   [[nodiscard]] bool is_rush_hour() const {

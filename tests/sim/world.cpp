@@ -181,11 +181,7 @@ void World::begin_stop(Node& node) {
   trace(node, "leave");
   node.leaving = true;
   node.stop_deadline = here(node) + config_.leave_timeout;
-  node.stop_waits = !node.stop.may_begin(node.data(), here(node), node.stop_deadline);
-  if (node.stop_waits) ledger_.count("stops_after_tells");
-  act(node, Side::control, [&node, this] {
-    if (!node.stop_waits) node.driver->leave(here(node), node.stopping.stage);
-  });
+  act(node, Side::control, [&node, this] { node.driver->leave(here(node), node.stopping.stage); });
 }
 
 void World::down(int at, int machine) {

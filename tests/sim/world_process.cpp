@@ -359,12 +359,11 @@ void World::announce(Node& node) {
 void World::step_exit(Node& node) {
   const StopStage before = node.stopping.stage;
   node.next_stop_step = here(node) + runtime::GracefulStop::kStepInterval;
-  if (!node.stop.may_begin(node.data(), here(node), node.stop_deadline)) return;
   node.process->pass(here(node),
                      [&] { node.stopping = node.stop.step(node.data(), node.stop_deadline); });
   // The workload's callbacks would otherwise keep the node busy with new asks.
   if (!node.takes_calls()) node.process->messenger->calling = false;
-  if (std::exchange(node.stop_waits, false) || node.stopping.stage != before)
+  if (node.stopping.stage != before)
     run(node, Side::control,
         [&node, this] { node.driver->leave(here(node), node.stopping.stage); });
   if (!node.stopping.done) return;

@@ -123,7 +123,7 @@ export class Host {
   leave(timeoutMs: number): void {
     this.loss = undefined;
     if (this.released) return;
-    this.session.send(Kind.offer, []);
+    this.session.send(Kind.offer, [], ...(this.session.has("close") ? [Math.ceil(timeoutMs)] : []));
     this.#returnTimer = setTimeout(() => this.#returnUnstarted(),
       Math.min(timeoutMs / 2, finishLimitMs(this.session)));
   }

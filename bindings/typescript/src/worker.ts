@@ -29,6 +29,7 @@ export class Worker implements AsyncDisposable {
   readonly #changed = new Condition();
   readonly #maxPauseMs: number;
   readonly #lostStates = new Map<string, number>();
+  #unhandledTells = 0;
   /** Wakes `runUntilSignal`. */
   readonly #ending = new Condition();
   /** One for each open session. All but the newest are closing, and have no entities. */
@@ -93,8 +94,8 @@ export class Worker implements AsyncDisposable {
 
   /**
    * Waits for SIGTERM, SIGINT, a call of `stop` or a refusal, and stops. It rejects as `stop` does,
-   * and also if states were lost, which ends the process with code 1 unless it is caught. A second
-   * signal has its usual effect.
+   * and also if states or tells were lost, which ends the process with code 1 unless it is caught.
+   * A second signal has its usual effect.
    */
   async runUntilSignal({ timeoutMs = STOP_MS }: { timeoutMs?: number } = {}): Promise<void> {
     check.duration("timeoutMs", timeoutMs);
@@ -108,7 +109,8 @@ export class Worker implements AsyncDisposable {
     while (!ends()) await this.#ending.until(ends, check.DAY_MS);
     for (const signal of SIGNALS) process.off(signal, begin);
     await this.stop({ timeoutMs });
-    if (this.#lostStates.size) throw new ShardbusError("unknown_outcome", this.#describeLoss());
+    const loss = this.#describeLoss();
+    if (loss) throw new ShardbusError("unknown_outcome", loss);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -183,11 +185,14 @@ export class Worker implements AsyncDisposable {
   }
 
   /** The node has answered the empty OFFER. The session ends once all is sent and confirmed. */
-  async #release(host: Host, lost: Record<string, number>): Promise<void> {
+  async #release(host: Host, goodbye: Envelope): Promise<void> {
+    const lost = (goodbye[3] ?? {}) as Record<string, number>;
+    const tells = (goodbye[4] ?? 0) as number;
     const { session } = host;
     host.released = true;
     for (const [type, count] of Object.entries(lost)) this.#lostStates.set(type, count);
-    if (Object.keys(lost).length) this.#warn(this.#describeLoss());
+    this.#unhandledTells += tells;
+    if (Object.keys(lost).length || tells) this.#warn(this.#describeLoss());
     if (session.drained) return; // DONE ends it
     this.#calls.stop();
     await Promise.all([host.answers.sent(), this.#calls.sent()]);
@@ -200,8 +205,12 @@ export class Worker implements AsyncDisposable {
 
   #describeLoss(): string {
     const counts = [...this.#lostStates].map(([type, count]) => `${count} of ${type}`);
-    return `in-memory states were lost with their last host: ${counts.join(", ")}; `
-      + "start another worker first, or set persistence";
+    const tells = this.#unhandledTells;
+    return [
+      counts.length && `in-memory states were lost with their last host: ${counts.join(", ")}; `
+        + "start another worker first, or set persistence",
+      tells && `the worker left ${tells} tells unhandled as their last host; raise timeoutMs`,
+    ].filter(Boolean).join("; ");
   }
 
   #opened(session: Session): void {
@@ -234,7 +243,7 @@ export class Worker implements AsyncDisposable {
     host.received(envelope, size); // first, so that replies get new credit before calls do
     this.#calls.received(envelope);
     if (envelope[0] === Kind.goodbye) {
-      if (this.#leaving) void this.#release(host, (envelope[3] ?? {}) as Record<string, number>);
+      if (this.#leaving) void this.#release(host, envelope);
       else void leaveAfterGoodbye(session, this.#calls);
     }
     this.#changed.notify();

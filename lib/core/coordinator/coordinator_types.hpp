@@ -26,7 +26,7 @@ struct Peer {
   std::vector<HostedType> hosts;
   NodeTraits traits = {};
   std::string name = {};
-  bool working = false;  // it leaves, but is still handling accepted messages
+  StopStage stop = StopStage::none;
   friend bool operator==(const Peer&, const Peer&) = default;
 };
 

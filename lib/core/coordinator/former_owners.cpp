@@ -14,17 +14,20 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
                                      [](const Peer& peer) { return peer.dead || peer.heard; });
   if (!all_heard) return;
   expect_workers(now, type);
+  const Time standby_until = standby_end(now);
   for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
     Shard& shard = type.shards[i];
     if (snapshot.fixed[i] || shard.entry.owner == kNoNode) continue;
     const Peer* owner = members_.find(shard.entry.owner);
     const bool joining = owner != nullptr && !owner->dead && owner->state == MemberState::joining;
+    const StopStage stop = owner == nullptr || owner->dead ? StopStage::none : owner->stop;
     // All its types stay, because a handler may call any of them.
-    if (joining || (owner != nullptr && !owner->dead && owner->working)) continue;
+    if (joining || stop == StopStage::working) continue;
     const bool hosts = owner != nullptr && find_hosted(owner->hosts, name) != nullptr;
     Time end = type.unhosted_since +
                (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));
     if (owner != nullptr && !owner->dead && !owner->leaving) end = std::max(end, type.worker_due);
+    if (stop == StopStage::standby) end = std::max(end, standby_until);
     if (now < end) {
       tenure_.wake_at(end);
       continue;
@@ -34,6 +37,19 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     book_.set_entry(ShardName{name, ShardId{i}}, shard,
                     TableEntry{kNoNode, tenure_.next_generation()}, Cause::unhosted);
   }
+}
+
+// Work may be on its way from one leaving node to another, so all of them have to rest for a while.
+Time FormerOwners::standby_end(Time now) {
+  std::size_t leaving = 0, working = 0;
+  for (const Peer& peer : members_.peers()) {
+    if (peer.dead || !peer.reachable || !peer.leaving) continue;
+    ++leaving;
+    if (peer.stop == StopStage::working) ++working;
+  }
+  idle_since_ = working > 0 ? kNever : std::min(idle_since_, now);
+  if (working > 0) return kNever;
+  return leaving > 1 ? idle_since_ + tenure_.config.unhosted_patience : Time{};
 }
 
 // A leaving node sends its workers to the others when it has no more turns for them.

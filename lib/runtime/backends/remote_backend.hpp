@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/backends/last_workers.hpp"
 #include "runtime/backends/shard_protocol.hpp"
 #include "runtime/backends/suspects.hpp"
 #include "runtime/backends/turn_protocol.hpp"
@@ -62,6 +63,7 @@ class RemoteBackend final : public Backend {
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
   [[nodiscard]] WorkerBalancer& balancer() { return balancer_; }
+  [[nodiscard]] LastWorkers& last_workers() { return last_workers_; }
   [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
   // For released, completed, part, part_ack and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
@@ -92,6 +94,7 @@ class RemoteBackend final : public Backend {
   ShardProtocol by_shard_;
   WorkerRouter router_;
   WorkerBalancer balancer_{context_, catalog_, entities_.table, workers_};
+  LastWorkers last_workers_{context_, catalog_, entities_, workers_};
   Suspects suspects_{entities_};
   Worker* routed_ = nullptr;  // by the last `route`, which a turn with messages directly follows
 };

@@ -69,7 +69,8 @@ struct Worker {
   std::string label;
   WorkerProcess process;
   Time attached{};
-  Time retired{};  // while it is leaving
+  Time retired{};                     // while it is leaving
+  std::optional<Time> backlog_until;  // while it stops, and may start the messages that it owes
   bool lifecycle = false;
   bool transfer = false;
   bool takes_drops = false;

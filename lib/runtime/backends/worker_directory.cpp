@@ -1,6 +1,5 @@
 #include "runtime/backends/worker_directory.hpp"
 #include "runtime/entity/slow_drain.hpp"
-#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -76,6 +75,7 @@ void WorkerDirectory::resize_backlog() {
 
 void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& offered) {
   if (std::exchange(worker.leaving, false)) withdraw_types(worker, true);
+  worker.backlog_until.reset();
   if (!worker.types.insert(type.index).second) return;
   hosts_[type.index].push_back(&worker);
   const Behaviour& declared = worker.behaviours[type.name];
@@ -212,32 +212,54 @@ Time WorkerDirectory::next_deadline() const {
 void WorkerDirectory::begin_leave() {
   node_leaves_ = true;
   for (auto& [session, worker] : workers_) {
-    if (worker.leaving) withdraw_types(worker, false);
+    if (!worker.leaving) continue;
+    withdraw_types(worker, false);
+    admit_backlog(worker);
   }
 }
 
-void WorkerDirectory::retire(Worker& worker) {
-  const bool begins = !std::exchange(worker.leaving, true);
-  if (begins) worker.retired = context_.now;
-  withdraw_types(worker, worker.activations == 0);
-  // A worker without slots has been sent those messages already.
-  const bool owes = begins && !node_leaves_ && worker.pools.front()->slots.bounded();
+bool WorkerDirectory::is_unhosted(const TypeInfo& type) {
+  return !type.local && hosts_[type.index].empty() && !catalog_.hosted_elsewhere(type.name);
+}
+
+void WorkerDirectory::admit_backlog(const Worker& worker) {
+  if (!worker.backlog_until) return;
   for (const auto& [key, shard] : worker.shards) {
-    const TypeInfo& type = *shard->kind.info;
-    if (owes && hosts_[type.index].empty() && !catalog_.hosted_elsewhere(type.name))
-      admit_owed(entities_.table, *shard);
+    if (is_unhosted(*shard->kind.info)) admit_owed(entities_.table, *shard, node_leaves_);
   }
+}
+
+void WorkerDirectory::on_stop(Worker& worker, const wire::WorkerStop& stop) {
+  if (stop.unbounded) worker.has_deadline = false;
+  // A worker without slots has been sent its messages already.
+  if (!std::exchange(worker.stops, true) && worker.pools.front()->slots.bounded()) {
+    worker.backlog_until =
+        stop.time ? context_.now + *stop.time - DrainDeadlines::reserve_of(*stop.time) : kNever;
+  }
+  retire(worker);
+}
+
+void WorkerDirectory::retire(Worker& worker) {
+  if (!std::exchange(worker.leaving, true)) worker.retired = context_.now;
+  withdraw_types(worker, worker.activations == 0);
+  admit_backlog(worker);
   evacuate(worker);
 }
 
 void WorkerDirectory::evacuate(Worker& worker) {
   using Mode = EntityShard::Mode;
+  if (worker.backlog_until &&
+      context_.now >= std::min(*worker.backlog_until, entities_.deadlines.patient_until())) {
+    worker.backlog_until.reset();
+    for (const auto& [key, shard] : worker.shards) revoke_owed(entities_.table, *shard);
+  }
   for (const auto& [key, shard] : std::map(worker.shards)) {
     if (shard->backend == nullptr || assigned(*shard) != &worker) continue;
     Worker* const heir =
         worker.has_deadline && shard->kind.local == nullptr ? least_loaded(*shard, true) : nullptr;
     if (heir != nullptr && (shard->mode == Mode::serving || shard->mode == Mode::rehosting)) {
       set_home(*shard, *heir);
+      if (shard->draining()) revoke_owed(entities_.table, *shard);
       if (shard->draining()) entities_.moves.call_off(*shard);
     } else {
       entities_.moves.drain(*shard, Mode::rehosting);
@@ -274,19 +296,19 @@ void WorkerDirectory::move_when_idle(const WorkerActivation& activation) {
 }
 
 // A successor that attaches at once may still get them, but the worker cannot wait to learn that.
-std::map<std::string, std::size_t> WorkerDirectory::orphaned_states(const Worker& worker) {
-  std::map<std::string, std::size_t> states;
-  if (!worker.takes_losses || node_leaves_) return states;
+wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
+  wire::StopLosses losses;
+  if (!worker.takes_losses) return losses;
   for (const EntityShard* const shard : entities_.table.shards()) {
     const TypeInfo& type = *shard->kind.info;
-    if (!worker.profiles.contains(type.index) || type.local || !hosts_[type.index].empty() ||
-        catalog_.hosted_elsewhere(type.name))
-      continue;
+    if (!worker.profiles.contains(type.index) || !is_unhosted(type)) continue;
+    if (shard->kind.durable == nullptr) losses.tells += queued_owed_tells(*shard);
+    if (node_leaves_) continue;
     for (const Cell::Owner& cell : shard->cells) {
-      if (cell->work != nullptr && cell->work->state.saved()) ++states[type.name];
+      if (cell->work != nullptr && cell->work->state.saved()) ++losses.states[type.name];
     }
   }
-  return states;
+  return losses;
 }
 
 void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
@@ -300,7 +322,7 @@ void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   if (!std::exchange(worker.stops, false) && session != nullptr && session->close)
     return sessions_.drain(*session);
   std::string envelope;
-  wire::encode_goodbye(envelope, orphaned_states(worker));
+  wire::encode_goodbye(envelope, losses_of(worker));
   sessions_.send_raw(worker.session, envelope);
 }
 

@@ -9,6 +9,7 @@
 #include "runtime/backends/worker_activations.hpp"
 #include "runtime/entity/entity_runtime.hpp"
 #include "runtime/net/sessions.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -27,6 +28,8 @@ class WorkerDirectory {
   void host(Worker& worker, TypeInfo& type, const HostedType& offered);
   // It gets no new shards, and gives up those that it has. GOODBYE follows its last entity.
   void retire(Worker& worker);
+  // It retires at its own request, and first handles the messages that have no other host.
+  void on_stop(Worker& worker, const wire::WorkerStop& stop);
   // Repeats what `retire` does, for the entities and hosts that have come since.
   void evacuate(Worker& worker);
   void learn_version(Worker& worker, std::uint32_t type, std::uint32_t version);
@@ -78,7 +81,9 @@ class WorkerDirectory {
   void move_when_idle(const WorkerActivation& activation);
   Worker* least_loaded(const EntityShard& shard, bool needs_lifecycle);
   Worker* choose(const EntityShard& shard);
-  [[nodiscard]] std::map<std::string, std::size_t> orphaned_states(const Worker& worker);
+  [[nodiscard]] bool is_unhosted(const TypeInfo& type);
+  void admit_backlog(const Worker& worker);
+  [[nodiscard]] wire::StopLosses losses_of(const Worker& worker);
   void say_goodbye_if_done(Worker& worker);
   void resize_backlog();
 

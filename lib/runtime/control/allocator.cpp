@@ -187,7 +187,7 @@ coordinator::View Allocator::coordinator_view() const {
       peer.hosts = known_.agreeing(own_types_.announced());
       peer.traits = context_.config.traits;
       peer.leaving = roster_.self_leaving();
-      peer.working = roster_.stop_stage() == StopStage::working;
+      peer.stop = roster_.stop_stage();
     } else {
       peer.reachable = liveness_.detector().reach(key) == failure::Reach::reachable;
       peer.heard = heard != nullptr;
@@ -195,7 +195,7 @@ coordinator::View Allocator::coordinator_view() const {
         peer.hosts = known_.agreeing(heard->hosts);
         peer.traits = heard->traits;
         peer.leaving = heard->leaving;
-        peer.working = heard->stop == StopStage::working;
+        peer.stop = heard->stop;
       }
     }
     const bool newer =

@@ -36,15 +36,6 @@ void ClusterCommands::on_region_command(NodeKey from, const ControlMessage& comm
     parts_.regions.on_region_command(from, command);
 }
 
-void ClusterCommands::send_workers_away(const std::vector<std::string>& types) {
-  for (const std::string& name : types) {
-    const TypeInfo* const type = parts_.catalog.find(name);
-    if (type == nullptr) continue;
-    for (Worker* const worker : parts_.remote.workers().hosts_of(*type))
-      parts_.remote.workers().retire(*worker);
-  }
-}
-
 void ClusterCommands::name_stranded() {
   for (const EntityShard* const shard : parts_.entities.table.shards()) {
     if (shard->mode != EntityShard::Mode::arriving) parts_.entities.faults.strand(*shard);

@@ -42,7 +42,6 @@ class ClusterCommands {
   void on_region_command(NodeKey from, const ControlMessage& command);
   // This node leaves the cluster: workers that are not here yet go elsewhere.
   void begin_leave() {
-    parts_.front.refuse_workers();
     parts_.remote.workers().begin_leave();
     parts_.entities.watchdog.begin_leave();
     leave_by(kNever);
@@ -53,7 +52,9 @@ class ClusterCommands {
   void name_stranded();
   // No other node hosts these types: their workers go elsewhere too, and the states stay here until
   // the shards follow them.
-  void send_workers_away(const std::vector<std::string>& types);
+  void send_workers_away(const std::vector<std::string>& types) {
+    parts_.remote.last_workers().send_away(types);
+  }
   // The last words of a node that has left, or could not in time.
   void give_up_states() {
     parts_.left = true;

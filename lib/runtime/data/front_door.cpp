@@ -178,11 +178,11 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
     case wire::Kind::offer: {
       std::vector<HostedType> types;
       if (wire::decode_offer(envelope, types) != Errc::ok) break;
-      const bool goes = types.empty() || refuses_workers_ || session->closing.begun();
       Worker& worker = *remote_.workers().find(session->number);
-      if (envelope.body_items > 1) worker.has_deadline = false;
-      worker.stops = types.empty();
-      if (goes) return remote_.workers().retire(worker);
+      if (types.empty()) return remote_.workers().on_stop(worker, wire::decode_stop(envelope));
+      worker.stops = false;
+      if (remote_.workers().node_leaves() || session->closing.begun())
+        return remote_.workers().retire(worker);
       return offer(*session, types);
     }
     case wire::Kind::goodbye:
@@ -314,20 +314,26 @@ wire::Reject FrontDoor::objection(std::uint32_t connection, const wire::Hello& h
   if (hello.role == wire::Role::node) {
     return reject(Errc::invalid_argument, "nodes greet at " + context_.config.self.peer);
   }
-  const bool leaves = leaving_ || drain_scope_of(hello) <= sessions_.scope() ||
-                      (refuses_workers_ && hello.role == wire::Role::worker);
-  if (leaves) return reject(Errc::not_ready, "this node leaves the cluster", kRetryMs);
+  const auto leaves = [&](std::uint32_t retry_ms) {
+    return reject(Errc::not_ready, "this node leaves the cluster", retry_ms);
+  };
+  if (leaving_ || drain_scope_of(hello) <= sessions_.scope()) return leaves(kRetryMs);
   if (session == nullptr && sessions_.size() >= context_.config.sessions) {
     context_.count(Count::refused_sessions);
     return reject(Errc::busy, "sessions are at their limit", kRetryMs);
   }
   if (hello.role != wire::Role::worker) return {};
+  const bool node_leaves = remote_.workers().node_leaves();
   for (const HostedType& offered : hello.types) {
     std::string why =
         remote_.workers().objection(offered, hello.lifecycle ? &hello.behaviours : nullptr);
-    if (!why.empty()) return reject(Errc::config_mismatch, std::move(why));
+    if (why.empty()) continue;
+    return node_leaves ? leaves(kRetryMs) : reject(Errc::config_mismatch, std::move(why));
   }
-  return {};
+  if (!node_leaves) return {};
+  const LastWorkers::Verdict verdict = remote_.last_workers().on_hello(hello);
+  if (verdict == LastWorkers::Verdict::taken_back) return {};
+  return leaves(verdict == LastWorkers::Verdict::unneeded ? kRetryMs : kRetryMs / 10);
 }
 
 void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*& session,

@@ -48,8 +48,6 @@ class FrontDoor {
   // Applies new rules to the open sessions too.
   void set_policy(std::shared_ptr<const access::Policy> policy);
   [[nodiscard]] FrontAccess& access() { return access_; }
-  // No worker is taken any more.
-  void refuse_workers() { refuses_workers_ = true; }
   // The node has handed over its shards. Sessions without the `close` feature get GOODBYE.
   void say_goodbye();
   // Tells all who greeted that they have to again: workers begin nothing more.
@@ -104,7 +102,6 @@ class FrontDoor {
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
   bool leaving_ = false;
-  bool refuses_workers_ = false;
   Time next_sweep_{};
 };
 

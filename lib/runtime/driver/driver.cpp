@@ -387,7 +387,6 @@ void Driver::send_workers_away() {
   std::vector<std::string> types = control_->only_here();
   if (types == synced_.only_here) return;
   synced_.only_here = types;
-  if (types.empty()) return;
   port_.run(
       [types = std::move(types)](DataPlane& plane) { plane.cluster().send_workers_away(types); });
 }

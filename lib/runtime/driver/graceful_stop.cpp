@@ -42,16 +42,6 @@ bool buffers_messages(DataParts& parts) {
          });
 }
 
-bool has_tells(Work& work, Time until) {
-  const auto is_owed = [until](const Letter& one) {
-    return one.kept.asker() == kNoNode && one.progress.tick == 0 && one.queued <= until;
-  };
-  return work.mailbox.find(is_owed) != nullptr ||
-         std::ranges::any_of(work.turns, [&](const std::shared_ptr<Turn>& turn) {
-           return turn->letters.find(is_owed) != nullptr;
-         });
-}
-
 // A node that has left hears of no deaths, so its links are its only failure detector.
 void give_up_broken_links(DataParts& parts) {
   for (const NodeKey node : parts.links.members()) {
@@ -71,46 +61,16 @@ std::string unread_replies(const Sessions& sessions) {
 
 }  // namespace
 
-bool GracefulStop::may_begin(DataPlane& plane, Time now, Time deadline, bool has_input) {
-  if (tells_until_ == kNever) {
-    earlier_fault_ = plane.parts().entities.faults.last_serial();
-    earlier_lost_tells_ = plane.parts().entities.faults.lost_tells();
-  }
-  if (std::exchange(has_input_, has_input) || tells_until_ == kNever) tells_until_ = now;
-  begins_ = std::min(begins_, now + (deadline - now) / 2);
-  if (now < begins_ && !owes_last_workers(plane, now) && !has_input) begins_ = now;
-  return now >= begins_;
-}
-
-// Such workers may know no other node, or those may be stopping too. While one restarts, its tells
-// leave their mailboxes, and later come back like new ones.
-bool GracefulStop::owes_last_workers(DataPlane& plane, Time now) {
-  DataParts& parts = plane.parts();
-  if (parts.links.members().empty()) return false;
-  const auto is_awaited_tell = [&](const wire::Message& one) {
-    return one.kind == wire::Kind::tell && owed_types_.contains(one.type) &&
-           !parts.catalog.hosted_elsewhere(one.type);
-  };
-  bool owes = !owed_types_.empty() && std::ranges::any_of(parts.held.messages(), is_awaited_tell);
-  if (std::exchange(buffered_tells_, owes)) tells_until_ = now;
-  for (const std::unique_ptr<Work>& work : parts.entities.table.works()) {
-    if (work->cell == nullptr || work->shard->local()) continue;
-    const std::string& type = work->shard->kind.info->name;
-    const bool lacks_release = work->lacks_host() && work->shard->pause != Pause::no_host;
-    if (lacks_release || parts.catalog.hosted_elsewhere(type) || !has_tells(*work, tells_until_))
-      continue;
-    owed_types_.insert(type);
-    owes = true;
-  }
-  return owes;
-}
-
 GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool has_input) {
   if (progress_.done) return progress_;
   has_input_ = has_input;
   DataParts& parts = plane.parts();
   const Time now = parts.context.now;
-  if (asks_until_ == kNever) asks_until_ = now;
+  if (asks_until_ == kNever) {
+    asks_until_ = now;
+    earlier_fault_ = parts.entities.faults.last_serial();
+    earlier_lost_tells_ = parts.entities.faults.lost_tells();
+  }
   deadline_ = std::min(deadline_, deadline);
   parts.entities.deadlines.leave_by(deadline_);
   if (parts.standing.handed_over) {
@@ -128,10 +88,13 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
 void GracefulStop::hand_over(DataPlane& plane) {
   DataParts& parts = plane.parts();
   if (parts.standing.alone) progress_.senders = std::max(progress_.senders, Senders::handlers);
+  const bool busy = has_input_ || plane.inspect().owes(asks_until_);
+  const bool awaits_worker = parts.remote.last_workers().step(
+      {.others_stay = parts.standing.others_stay, .working = busy});
   // The last clients go only when the work is done, because a handler may be using one of them.
   if (parts.standing.others_stay) {
     parts.session_closer.drain(DrainScope::mobile_clients, parts.standing);
-  } else if (!has_input_ && !plane.inspect().owes(asks_until_)) {
+  } else if (!busy && !awaits_worker) {
     parts.session_closer.drain(DrainScope::clients, parts.standing);
   }
   const bool arriving = parts.sessions.scope() >= DrainScope::clients && !calls_ended_;
@@ -139,12 +102,14 @@ void GracefulStop::hand_over(DataPlane& plane) {
     asks_until_ = parts.context.now;
     calls_ended_ = parts.session_closer.calls_ended();
   }
-  bool working = arriving || has_input_ || plane.inspect().owes(asks_until_);
+  bool working = arriving || busy || awaits_worker;
   if (!working && calls_ended_ && parts.storage && !outbox_settled_) {
     outbox_settled_ = parts.storage->settle_outbox() && uncommitted_changes(parts) == 0;
     working = !outbox_settled_;
   }
-  progress_.stage = working ? StopStage::working : StopStage::closing;
+  const bool has_time = parts.context.now < parts.entities.deadlines.patient_until();
+  const StopStage idle = has_time ? StopStage::standby : StopStage::closing;
+  progress_.stage = working ? StopStage::working : idle;
 }
 
 // Callbacks may ask again without end, so their asks count only until the handlers have ended.
@@ -186,7 +151,9 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
 std::string_view GracefulStop::close(DataPlane& plane) {
   DataParts& parts = plane.parts();
   progress_.senders = std::max(progress_.senders, Senders::handlers);
-  progress_.stage = std::min(progress_.stage, StopStage::closing);
+  // Its input may be for the shards of other nodes that are leaving.
+  if (progress_.stage != StopStage::none)
+    progress_.stage = has_input_ ? StopStage::working : StopStage::closing;
   if (!parts.left) {
     plane.front().say_goodbye();
     // A watch would read again, and so take back each lease that the node releases.

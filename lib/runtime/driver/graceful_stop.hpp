@@ -33,12 +33,9 @@ class GracefulStop {
     bool done = false;
   };
 
-  // A leaving node takes no shards and sends its workers away, so it first finishes the messages
-  // that might find no host then. The rest of the stop keeps at least half of the time.
+  // Call it every kStepInterval until it is done. Of several deadlines, the earliest counts. The
+  // plane may be replaced by that of a new incarnation.
   // `has_input`: a port outside the plane still has messages for it.
-  bool may_begin(DataPlane& plane, Time now, Time deadline, bool has_input = false);
-  // Once it may begin, call it every kStepInterval until it is done. Of several deadlines, the
-  // earliest counts. The plane may be replaced by that of a new incarnation.
   Progress step(DataPlane& plane, Time deadline, bool has_input = false);
   // Call it in the pass that stops the node, so that nothing is accepted after the count.
   [[nodiscard]] Status outcome(DataPlane& plane) const;
@@ -46,7 +43,6 @@ class GracefulStop {
   [[nodiscard]] std::string_view waits_for() const { return waits_for_; }
 
  private:
-  bool owes_last_workers(DataPlane& plane, Time now);
   void hand_over(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);
   std::string_view finish_work(DataPlane& plane);
@@ -55,10 +51,7 @@ class GracefulStop {
 
   Progress progress_;
   std::string_view waits_for_ = "the handoff of its shards";
-  Time deadline_ = kNever, begins_ = kNever;
-  Time tells_until_ = kNever;                      // later tells do not delay the beginning
-  std::set<std::string, std::less<>> owed_types_;  // whose tells have delayed it
-  bool buffered_tells_ = false;
+  Time deadline_ = kNever;
   Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
   bool calls_ended_ = false, outbox_settled_ = false;
   bool was_idle_ = false, has_input_ = false;

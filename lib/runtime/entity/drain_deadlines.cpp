@@ -44,15 +44,18 @@ bool only_saves_or_loads(const EntityShard& shard) {
 
 }  // namespace
 
+Duration DrainDeadlines::reserve_of(Duration time) {
+  return std::min(time / 4, kStatesReserve);
+}
+
 // Refusing for a while lets a passing failure heal. Most of the time is left for the transfers.
 void DrainDeadlines::leave_by(Time deadline) {
-  const Duration quarter = (std::max(deadline, context_.now) - context_.now) / 4;
+  const Duration time = std::max(deadline, context_.now) - context_.now, quarter = time / 4;
   forced_from_ =
       std::min(forced_from_, context_.now + std::min(quarter, context_.config.handoff_timeout));
   if (deadline == kNever) return;
   cutoff_ = std::min(cutoff_, deadline - std::min(quarter, kTransferReserve));
-  patient_until_ =
-      std::min({patient_until_, cutoff_, deadline - std::min(quarter, kStatesReserve)});
+  patient_until_ = std::min({patient_until_, cutoff_, deadline - reserve_of(time)});
 }
 
 void DrainDeadlines::begin(EntityShard& shard) const {
@@ -150,6 +153,8 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
     const Turn* const turn = oldest_handler(shard);
     if (turn != nullptr && (now - turn->since >= long_handler() || precedes_drain(*turn)))
       progress.handler_seen = now;
+    if (turn != nullptr && runs_owed(*turn))
+      progress.advanced = std::max(progress.advanced, turn->since);
     // Asked this early, the worker has usually answered by the time that it matters.
     if (now >= progress.advanced + context_.config.handoff_timeout / 2)
       shard.backend->may_start_unread(shard, progress.advanced);

@@ -19,6 +19,10 @@ class DrainDeadlines {
   [[nodiscard]] bool forced() const { return context_.now >= forced_from_; }
   // When the work has to end, so that the rest of the stop fits its deadline.
   [[nodiscard]] Time cutoff() const { return cutoff_; }
+  // When the node stops waiting for work that may never end, so that hooks and states get time.
+  [[nodiscard]] Time patient_until() const { return patient_until_; }
+  // How much of a stop's `time` that leaves for them.
+  [[nodiscard]] static Duration reserve_of(Duration time);
 
   void begin(EntityShard& shard) const;
   [[nodiscard]] Time due(const EntityShard& shard) const;

@@ -9,6 +9,7 @@ from .. import wire
 from ..error_table import UnknownOutcome
 from ..errors import error_from_code
 from ..wire import Kind
+from ..wire.bodies import StopLosses
 from .channel import ANSWERS, Channel
 
 LOG = logging.getLogger("shardbus")
@@ -22,7 +23,7 @@ class ClosingSession(Channel):
     """
 
     def __init__(self, drained: Channel, changed: Callable[[float], None],
-                 given_back: Callable[[dict[str, int]], None] | None) -> None:
+                 given_back: Callable[[StopLosses | None], None] | None) -> None:
         super().__init__(drained.settings, drained.counters)
         self.holds_calls = True  # a call through another node could overtake those of this session
         self.changed = changed
@@ -72,7 +73,7 @@ class ClosingSession(Channel):
                 self.stop(f"{self.peer} closed the session without an answer")
             self._release_calls(now)
         elif kind is Kind.GOODBYE and self._given_back is not None:
-            self._given_back(value or {})
+            self._given_back(value)
         elif kind is Kind.GOODBYE:
             self._lose("the node said goodbye", now)
         elif kind is Kind.NO_SESSION:

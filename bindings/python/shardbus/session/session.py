@@ -25,6 +25,7 @@ from .paused_targets import PausedTargets
 from .rejections import Rejections
 from .settings import Settings, hello
 from ..wire import Kind
+from ..wire.bodies import StopLosses
 
 LOG = logging.getLogger("shardbus")
 
@@ -61,8 +62,8 @@ class Handler:
     def invoked(self, invokes: wire.Invokes) -> None:
         """Turns for a worker's entities."""
 
-    def given_back(self, lost_states: dict) -> None:
-        """The node has all that `give_back` gave up, but no host for so many states of a type."""
+    def given_back(self, losses: StopLosses | None) -> None:
+        """The node has all that `give_back` gave up, but no host for the `losses`."""
 
     def lease_renewed(self) -> None:
         """Handlers may begin again, in case they might not."""
@@ -84,6 +85,7 @@ class Session(Channel):
         self._rejections = Rejections(settings.addresses)
         self.paused = PausedTargets()
         self._goodbye: Optional[TimedGoodbye] = None
+        self._stops_at = math.inf
         self._giving_back = False
         self.replies_cut = 0  # by a worker's stop: unsent, or not known to have been read
         # Of a worker: until then nobody else has its entities, should the node stand still.
@@ -162,11 +164,14 @@ class Session(Channel):
         """Whether a worker may begin a handler. Any thread may ask."""
         return now < self.lease_until
 
-    def give_back(self) -> bool:
+    def give_back(self, now: float = 0.0, deadline: float = math.inf) -> bool:
         """Asks the node to take all of a worker's entities back. False: it has none of them."""
         self._giving_back = self.paused.leaving = True
         self.paused.version += 1
-        self.send(wire.envelope(Kind.OFFER, []))
+        self._stops_at = deadline
+        timed = deadline < math.inf and self.state == "open" and self.welcome.close
+        time_left = [int(min(max(deadline - now, 0) * 1000, 2 ** 32 - 1))] if timed else []
+        self.send(wire.envelope(Kind.OFFER, [], *time_left))
         # The next node may already have the HELLO, and then gives us entities.
         return self.state == "open" or (self.state == "greeting" and self.moving)
 
@@ -301,7 +306,7 @@ class Session(Channel):
         self.outbox.session_opened(welcome.credit)
         self.handler.session_opened()
         if self._giving_back:
-            self.give_back()
+            self.give_back(now, self._stops_at)
         self.flush(now)
 
     def _decline(self, welcome: wire.Welcome, feature: str, settings: str, now: float) -> None:
@@ -381,9 +386,9 @@ class Session(Channel):
         self.outbox.holds_calls = any(one.holds_calls for one in self.closing)
         self.flush(now)
 
-    def _take_goodbye(self, lost_states: dict, now: float) -> None:
+    def _take_goodbye(self, losses: StopLosses | None, now: float) -> None:
         if self._giving_back:
-            self.handler.given_back(lost_states)
+            self.handler.given_back(losses)
         elif self.state == "open" and self.welcome.close:
             self._lose("the node said goodbye")
             self._close(now)
@@ -449,7 +454,7 @@ class Session(Channel):
         elif kind == Kind.NO_SESSION:
             self._take_no_session(value, now)
         elif kind == Kind.GOODBYE:
-            self._take_goodbye(value or {}, now)
+            self._take_goodbye(value, now)
         elif kind == Kind.DRAIN:
             self._take_drain(now)
         elif kind == Kind.CREDIT:

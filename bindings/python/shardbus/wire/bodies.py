@@ -259,11 +259,19 @@ def parse_refusal(envelope: Envelope) -> Refusal:
                    as_int(fields.get("retry_after_ms", 0)))
 
 
-def parse_goodbye(envelope: Envelope) -> dict[str, int] | None:
-    """Returns the number of lost states by type, if the node gives any (WORKERS.md)."""
+class StopLosses(NamedTuple):
+    """What had no other host than the stopping worker (WORKERS.md)."""
+
+    states: dict[str, int]  # by type
+    tells: int
+
+
+def parse_goodbye(envelope: Envelope) -> StopLosses | None:
     if not envelope.body or not isinstance(envelope.body[0], dict):
         return None
-    return {as_type(name): as_int(count) for name, count in envelope.body[0].items()}
+    states, tells, *_ = *envelope.body, 0
+    return StopLosses({as_type(name): as_int(count) for name, count in states.items()},
+                      as_int(tells))
 
 
 def parse_credit(envelope: Envelope) -> tuple[int, int]:

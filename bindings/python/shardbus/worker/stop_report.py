@@ -24,10 +24,12 @@ class StopReport:
     lost_states: Mapping[str, int] = dataclasses.field(default_factory=dict)  # in memory, by type
     undelivered_replies: int = 0  # no node has confirmed them, so some may still have arrived
     undelivered_tells: int = 0  # likewise
+    unhandled_tells: int = 0  # to in-memory entities without another host; it had no time for them
 
     @property
     def cut_work(self) -> bool:
-        return bool(self.abandoned or self.undelivered_replies or self.undelivered_tells)
+        return bool(self.abandoned or self.undelivered_replies or self.undelivered_tells
+                    or self.unhandled_tells)
 
     @property
     def clean(self) -> bool:
@@ -43,6 +45,9 @@ class StopReport:
             parts.append(f"left {self.undelivered_replies} of its replies and "
                          f"{self.undelivered_tells} of its tells undelivered or unconfirmed; give "
                          "it more time, or the address of another node")
+        if self.unhandled_tells:
+            parts.append(f"left {self.unhandled_tells} tells unhandled that have no other host; "
+                         "give it more time, or start another worker first")
         if self.lost_states:
             counts = ", ".join(f"{count} of {name}" for name, count in self.lost_states.items())
             parts.append(f"lost in-memory states ({counts}); keep another worker running to take "
@@ -64,6 +69,7 @@ class Losses:
         self._tells_lost_before: int | None = None
         self._queued: list[tuple[int, str]] = []  # of states: position in the outbox, and type
         self.without_host: dict[str, int] = {}  # states that the node could give to nobody
+        self.unhandled_tells = 0
         self._handlers: dict[Turn, str] = {}
         self._unsaved: set[Activation] = set()
 
@@ -91,4 +97,4 @@ class Losses:
         before = self._tells_lost_before
         return StopReport(tuple(sorted(self._handlers.values())), dict(states),
                           self._session.replies_cut,
-                          0 if before is None else self._tells.lost - before)
+                          0 if before is None else self._tells.lost - before, self.unhandled_tells)

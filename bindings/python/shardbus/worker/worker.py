@@ -138,13 +138,14 @@ class Worker(Caller):
         In the last part of `timeout` nothing begins any more: what still waits goes back unbegun.
         An entity whose handler is not done then loses its state. Large states that are on their way
         to the node extend the time, and so do tells that wait for credit from a live node.
+        The last host of an in-memory type first handles all its waiting messages, if there is time.
 
         It logs and returns what was abandoned or lost, and raises nothing for that.
         """
         if self.link.runs():
             self.link.allow_stop(timeout)
             parted = blocking.Event()
-            self.link.call(lambda: self._protocol.leave(parted))
+            self.link.call(lambda: self._protocol.leave(parted, timeout))
             if not parted.wait(timeout * FINISH_SHARE):
                 self.link.call(self._protocol.return_unstarted)
                 if not self._wait_for_states(parted, timeout * (1 - FINISH_SHARE)):

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from .. import clock, wire
 from ..session.closing import ClosingSession
 from ..session.session import Handler, Session
+from ..wire.bodies import StopLosses
 from .activation import Activation
 from .binding import EntityClass
 from .context import Context
@@ -115,13 +116,13 @@ class WorkerProtocol(Handler):
         self._drop_entities()
 
     def session_refused(self) -> None:
-        self.given_back({})
+        self.given_back(None)
 
     def _drop_entities(self) -> None:
         self.epoch = self.session.outbox.epoch
         for mode in self._modes:
             mode.session_lost()
-        self.given_back({})
+        self.given_back(None)
 
     def lease_renewed(self) -> None:
         for mode in self._modes:
@@ -130,9 +131,11 @@ class WorkerProtocol(Handler):
     def answers_drained(self) -> None:
         self.worker.link.call(self.lease_renewed)
 
-    def given_back(self, lost_states: dict[str, int]) -> None:
+    def given_back(self, losses: StopLosses | None) -> None:
         if self._left is not None:
-            self.losses.without_host.update(lost_states)
+            if losses is not None:
+                self.losses.without_host.update(losses.states)
+                self.losses.unhandled_tells = losses.tells
             self._node_has_all = True
             self.idle()
 
@@ -217,7 +220,7 @@ class WorkerProtocol(Handler):
 
     # --- from the worker, as it stops ---
 
-    def leave(self, left: threading.Event) -> None:
+    def leave(self, left: threading.Event, timeout: float) -> None:
         """Returns all shards to the node, and sets `left` when nothing remains.
 
         There may be no other host, so the oldest window of messages is still handled here. The
@@ -229,7 +232,8 @@ class WorkerProtocol(Handler):
         oldest = sorted(arrival for mode in self._modes for arrival in mode.unfinished())
         room = window - len(oldest)
         self.finish_up_to = self._arrived + room if room >= 0 else oldest[window - 1]
-        if not self.session.give_back():
+        now = clock.now()
+        if not self.session.give_back(now, now + timeout):
             self._node_has_all = True
         self.idle()
 

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
@@ -22,6 +23,8 @@ final class Host implements Role {
   final AtomicReference<String> loss = new AtomicReference<>(); // the first one while leaving
   volatile long progressedAt = Clock.now(); // by the latest report or part
   volatile Map<String, Long> lostStates = Map.of();
+  private volatile long unhandledTells;
+  private long stopsAt; // by Clock, once it is leaving
   volatile List<String> abandoned = List.of(); // by the end of the latest session
   volatile boolean attached; // a node may be giving it turns
   private final Map<String, Map<String, Object>> behaviours = new HashMap<>();
@@ -144,7 +147,7 @@ final class Host implements Role {
       session.inbound.received(envelope.size());
       session.inbound.finished(envelope.size());
     } else if (envelope.kind() == Wire.GOODBYE && leaving) {
-      noteLostStates(envelope.body(0));
+      noteLosses(envelope.body(0), envelope.body(1).number(0));
       if (current) {
         left.complete(null);
       }
@@ -175,7 +178,8 @@ final class Host implements Role {
   }
 
   /** Asks the node to deactivate everything; it answers with GOODBYE. */
-  void leave() {
+  void leave(long timeoutMs) {
+    stopsAt = Clock.now() + timeoutMs;
     if (turns != null && !leaving) {
       offerNothing();
     }
@@ -183,7 +187,9 @@ final class Host implements Role {
   }
 
   private void offerNothing() {
-    turns.sendAfterReports(Wire.envelope(Wire.OFFER, List.of()));
+    turns.sendAfterReports(turns.session.welcome.hasClose()
+        ? Wire.envelope(Wire.OFFER, List.of(), Math.max(0, stopsAt - Clock.now()))
+        : Wire.envelope(Wire.OFFER, List.of()));
   }
 
   /** Notes that an entity's state or work did not reach the node. */
@@ -193,16 +199,30 @@ final class Host implements Role {
     }
   }
 
-  private void noteLostStates(Field counts) {
+  private void noteLosses(Field counts, long tells) {
     Map<String, Long> lost = types.keySet().stream().filter(name -> !counts.get(name).isNil())
         .collect(Collectors.toUnmodifiableMap(name -> name, name -> counts.get(name).number()));
-    if (!lost.isEmpty()) {
+    if (!lost.isEmpty() || tells > 0) {
       lostStates = lost;
-      Link.LOG.log(Level.WARNING, describeLostStates());
+      unhandledTells = tells;
+      Link.LOG.log(Level.WARNING, describeLosses());
     }
   }
 
-  String describeLostStates() {
+  /** Returns "" if the node has reported none. */
+  String describeLosses() {
+    StringJoiner text = new StringJoiner("; ");
+    if (!lostStates.isEmpty()) {
+      text.add(describeLostStates());
+    }
+    if (unhandledTells > 0) {
+      text.add("the worker left " + unhandledTells
+          + " tells unhandled as their last host; raise the timeout of close");
+    }
+    return text.toString();
+  }
+
+  private String describeLostStates() {
     return "in-memory states were lost with their last host: " + lostStates.keySet().stream()
         .sorted().map(name -> lostStates.get(name) + " of " + name)
         .collect(Collectors.joining(", ")) + "; start another worker first, or make them durable";

@@ -39,8 +39,8 @@ public final class Worker extends Caller {
    * Blocks until SIGTERM or Ctrl-C, closes the worker with this timeout, and returns. It also
    * returns if another thread closes the worker. A second signal has its usual effect.
    *
-   * @throws ShardbusException as {@link #close(Duration)} does, or UNKNOWN_OUTCOME if states were
-   *     lost. If it leaves {@code main}, the exit code is 1
+   * @throws ShardbusException as {@link #close(Duration)} does, or UNKNOWN_OUTCOME if states or
+   *     tells were lost. If it leaves {@code main}, the exit code is 1
    */
   public void runUntilSignal(Duration timeout) throws InterruptedException {
     Checks.millis("timeout", timeout, 1);
@@ -57,7 +57,7 @@ public final class Worker extends Caller {
     if (!link.isStopping()) { // otherwise the errors belong to the thread that closes
       close(timeout);
     }
-    requireNoLostStates();
+    requireNoLosses();
   }
 
   /**
@@ -67,7 +67,7 @@ public final class Worker extends Caller {
   public void run() throws InterruptedException {
     Runnable removeHook = Threads.atExit(() -> {
       close();
-      requireNoLostStates(); // logging may have shut down by now
+      requireNoLosses(); // logging may have shut down by now
     });
     try {
       link.ended.get();
@@ -90,7 +90,8 @@ public final class Worker extends Caller {
   @Override
   public void close(Duration timeout) {
     long timeoutMs = Checks.millis("timeout", timeout, 0);
-    final boolean stuck = link.execute(host::leave) && !awaitHandoff(timeoutMs) && host.attached;
+    final boolean stuck =
+        link.execute(() -> host.leave(timeoutMs)) && !awaitHandoff(timeoutMs) && host.attached;
     ShardbusException undelivered = link.close(timeoutMs);
     host.handlers.pool.shutdownNow();
     String loss = host.loss.getAndSet(null);
@@ -132,9 +133,10 @@ public final class Worker extends Caller {
     return host.lostStates;
   }
 
-  private void requireNoLostStates() {
-    if (!host.lostStates.isEmpty()) {
-      throw new ShardbusException(ErrorCode.UNKNOWN_OUTCOME, host.describeLostStates());
+  private void requireNoLosses() {
+    String losses = host.describeLosses();
+    if (!losses.isEmpty()) {
+      throw new ShardbusException(ErrorCode.UNKNOWN_OUTCOME, losses);
     }
   }
 

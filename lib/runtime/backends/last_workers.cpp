@@ -1,0 +1,101 @@
+#include "runtime/backends/last_workers.hpp"
+
+#include <algorithm>
+#include <functional>
+
+#include "base/hash.hpp"
+#include "runtime/entity/inspection.hpp"
+
+namespace shardbus::runtime {
+
+void LastWorkers::send_away(std::vector<std::string> types) {
+  only_here_ = std::move(types);
+  if (phase_ == Phase::sent_away || phase_ == Phase::sent_again) retire_all();
+}
+
+void LastWorkers::retire_all() {
+  for (const std::string& name : only_here_) {
+    const TypeInfo* const type = catalog_.find(name);
+    if (type == nullptr) continue;
+    for (Worker* const worker : workers_.hosts_of(*type)) {
+      workers_.retire(*worker);
+      expected_until_ = context_.now + context_.config.unknown_type_wait;
+    }
+  }
+}
+
+// Whether it has messages that only a worker of this node can handle.
+bool LastWorkers::is_stranded(const Work& work) const {
+  return work.cell != nullptr && !work.shard->local() &&
+         !catalog_.hosted_elsewhere(work.shard->kind.info->name) &&
+         has_awaited_messages(work, context_.now);
+}
+
+bool LastWorkers::is_searching() const {
+  return phase_ == Phase::sent_again && others_stay_ &&
+         context_.now < std::min(search_ends_, entities_.deadlines.patient_until());
+}
+
+LastWorkers::Verdict LastWorkers::on_hello(const wire::Hello& hello) {
+  constexpr std::size_t kRefusedMax = 4096;
+  const auto needs_it = [&](const std::unique_ptr<Work>& work) {
+    return is_stranded(*work) &&
+           std::ranges::count(hello.types, work->shard->kind.info->name, &HostedType::name) > 0;
+  };
+  const auto is_only_here = [this](const HostedType& type) {
+    return !catalog_.hosted_elsewhere(type.name);
+  };
+  if (std::ranges::any_of(hello.types, is_only_here))
+    expected_until_ = context_.now + context_.config.unknown_type_wait;
+  if (std::ranges::none_of(entities_.table.works(), needs_it)) return Verdict::unneeded;
+  const bool is_new = refused_.size() < kRefusedMax &&
+                      refused_.insert(fnv1a64(hello.process.id, fnv1a64(hello.node.name))).second;
+  if ((is_new && others_stay_) || is_searching()) return Verdict::try_others_first;
+  if (phase_ == Phase::sent_away) phase_ = Phase::taken_back;
+  if (phase_ == Phase::sent_again) phase_ = Phase::staying;
+  logged_wait_ = false;
+  context_.listener->log(
+      LogLevel::info, "worker.taken_back",
+      "worker=" + hello.node.name + " reason=messages wait for it, and it has found no other node");
+  return Verdict::taken_back;
+}
+
+// Messages wait for a worker that is changing nodes. Durable tells also wait for a new one.
+const Work* LastWorkers::find_unhosted_work() const {
+  for (const std::unique_ptr<Work>& work : entities_.table.works()) {
+    if (work->cell == nullptr || work->shard->pause != Pause::no_host || !is_stranded(*work))
+      continue;
+    if (context_.now < expected_until_) return work.get();
+    if (context_.now < work->shard->paused_since + context_.config.durable_tell_wait &&
+        context_.now < entities_.deadlines.patient_until() &&
+        work->mailbox.find(std::mem_fn(&Letter::is_durable_tell)) != nullptr)
+      return work.get();
+  }
+  return nullptr;
+}
+
+bool LastWorkers::step(Stop stop) {
+  const Time now = context_.now;
+  others_stay_ = stop.others_stay;
+  const auto is_on_its_way = [](const auto& one) {
+    return one.second.leaving && !one.second.stops;
+  };
+  if (std::ranges::any_of(workers_.all(), is_on_its_way))
+    expected_until_ = now + context_.config.unknown_type_wait;
+  const Work* const unhosted = find_unhosted_work();
+  if (unhosted != nullptr && now >= expected_until_ && !std::exchange(logged_wait_, true)) {
+    context_.listener->log(LogLevel::warn, "worker.awaited",
+                           "type=" + unhosted->shard->kind.info->name +
+                               " reason=its tells would end with this node; start a worker");
+  }
+  const bool done = !stop.working && unhosted == nullptr;
+  if (phase_ == Phase::taken_back && (done || now >= entities_.deadlines.patient_until())) {
+    phase_ = others_stay_ ? Phase::sent_again : Phase::staying;
+    search_ends_ = now + context_.config.handoff_timeout;
+    refused_.clear();
+    if (phase_ == Phase::sent_again) retire_all();
+  }
+  return unhosted != nullptr || is_searching();
+}
+
+}  // namespace shardbus::runtime
