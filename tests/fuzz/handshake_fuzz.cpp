@@ -56,9 +56,16 @@ void check_types(const std::vector<HostedType>& types) {
 }
 
 template <class Handshake>
+Handshake without_features(Handshake value) {
+  value.lifecycle = value.durable = value.transfer = value.pressure = value.calls = false;
+  value.patches = value.workers = value.views = value.maps = value.clock = false;
+  value.slots = value.close = value.enqueue = value.drop = false;
+  return value;
+}
+
+template <class Handshake>
 void check_features(const Handshake& value) {
-  require(value.lifecycle || !(value.durable || value.transfer || value.pressure),
-          "every feature needs lifecycle");
+  require(value.lifecycle || value == without_features(value), "every feature needs lifecycle");
 }
 
 void check_fields(const Hello& hello) {
@@ -125,8 +132,7 @@ void check_extensions(const std::string& bytes, const T& value) {
     require(decodes_to(longer, value), "an unknown key is ignored");
   }
   if constexpr (std::is_same_v<T, Hello> || std::is_same_v<T, Welcome>) {
-    T bare = value;
-    bare.lifecycle = bare.durable = bare.transfer = bare.pressure = false;
+    const T bare = without_features(value);
     longer = encoded(bare, Kind{}) + "\250features\x92\xa3new\247durable";
     ++longer[4];
     require(decodes_to(longer, bare), "unknown features, and any without lifecycle, are ignored");

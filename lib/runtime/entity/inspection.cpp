@@ -8,7 +8,7 @@
 namespace shardbus::runtime {
 namespace {
 
-std::uint64_t count_owed(const Work& work, Time began, Time now, std::uint64_t limit) {
+std::uint64_t count_owed(Work& work, Time began, Time now, std::uint64_t limit) {
   std::uint64_t count = 0;
   const auto reaches_limit = [&](const Letter& letter) {
     if (letter.progress.tick != 0 || letter.traits.reminder || letter.traits.outbox) return false;
@@ -29,10 +29,6 @@ std::uint64_t owed_messages(const EntityTable& table, Time began, Time now) {
   for (const std::unique_ptr<Work>& work : table.works())
     count += count_owed(*work, began, now, UINT64_MAX);
   return count;
-}
-
-bool has_awaited_messages(const Work& work, Time now) {
-  return count_owed(work, kNever, now, 1) > 0;
 }
 
 bool owes_messages(const EntityTable& table, Time began, Time now, bool left) {

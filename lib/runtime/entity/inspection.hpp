@@ -25,8 +25,6 @@ std::vector<TypeStats> stats_by_type(EntityTable& table);
 std::uint64_t owed_messages(const EntityTable& table, Time began, Time now);
 // Whether any of them has a host. A node that has `left` cannot count on a lease that it lacks.
 bool owes_messages(const EntityTable& table, Time began, Time now, bool left);
-// Whether the entity has a tell, or an ask whose caller still waits.
-bool has_awaited_messages(const Work& work, Time now);
 struct EntityActivity {
   bool active = false;
   std::uint64_t queued = 0;   // messages

@@ -37,15 +37,6 @@ std::vector<Letter*> up_to_needed_call(const Work& work) {
   return {};
 }
 
-// Those of its turns are included, because a host may return them.
-template <class Visit>
-void for_each_letter(Work& work, Visit visit) {
-  for (const std::shared_ptr<Turn>& turn : work.turns) {
-    for (Letter& letter : turn->letters) visit(letter);
-  }
-  for (Letter& letter : work.mailbox) visit(letter);
-}
-
 }  // namespace
 
 bool precedes_drain(const Turn& turn) {
@@ -54,50 +45,26 @@ bool precedes_drain(const Turn& turn) {
   return !own.admitted || own.owed;
 }
 
-void admit_owed(EntityTable& table, EntityShard& shard, bool node_leaves) {
+void admit_owed(EntityTable& table, EntityShard& shard) {
+  constexpr std::size_t kPerEntity = 256;  // so that the host can still end before its deadline
   for (const Cell::Owner& cell : shard.cells) {
     Work* const work = cell->work;
     if (work == nullptr) continue;
-    auto last = work->hints.last_ask;
-    for_each_letter(*work, [&](const Letter& letter) {
-      if (shard.kind.durable == nullptr || (node_leaves && letter.is_durable_tell()))
-        last = std::max(last, letter.sequence);
-    });
-    for_each_letter(*work, [&](Letter& letter) {
-      if (letter.sequence > last || letter.progress.tick != 0 ||
-          std::exchange(letter.progress.admitted, true))
-        return;
-      letter.progress.owed = true;
-      EntityTable::note(*work, letter);
-    });
+    std::size_t left = kPerEntity;
+    const auto admit = [&](Letters& letters) {
+      for (Letter& letter : letters) {
+        if (left == 0 || (shard.kind.durable != nullptr && letter.sequence > work->hints.last_ask))
+          return;
+        --left;
+        if (letter.progress.tick != 0 || std::exchange(letter.progress.admitted, true)) continue;
+        letter.progress.owed = true;
+        EntityTable::note(*work, letter);
+      }
+    };
+    for (const std::shared_ptr<Turn>& turn : work->turns) admit(turn->letters);  // may come back
+    admit(work->mailbox);
     table.schedule(*work);
   }
-}
-
-bool runs_owed(const Turn& turn) {
-  return turn.kind == Turn::Kind::invoke && turn.letters.front()->progress.owed;
-}
-
-void revoke_owed(EntityTable& table, EntityShard& shard) {
-  for (const Cell::Owner& cell : shard.cells) {
-    if (cell->work == nullptr) continue;
-    bool revokes = false;  // also those behind it, which must not overtake it
-    for_each_letter(*cell->work, [&revokes](Letter& letter) {
-      revokes |= letter.progress.owed;
-      if (revokes) letter.progress.admitted = false;
-    });
-    table.schedule(*cell->work);
-  }
-}
-
-std::size_t queued_owed_tells(const EntityShard& shard) {
-  std::size_t tells = 0;
-  for (const Cell::Owner& cell : shard.cells) {
-    if (cell->work == nullptr) continue;
-    for (const Letter& letter : cell->work->mailbox)
-      tells += letter.progress.owed && letter.kept.asker() == kNoNode ? 1 : 0;
-  }
-  return tells;
 }
 
 void LongHandlers::add(const EntityShard& shard, Time long_ago) {

@@ -32,12 +32,7 @@ void note_needed(EntityShard& shard, const Letter& ask);
 void serve_needed(EntityTable& table, EntityShard& shard);
 
 // For a shard whose last host is leaving: lets the messages run that have been waiting for it, and
-// would otherwise be lost. The background work of a durable type waits for the next host instead,
-// except for plain tells if the node leaves too.
-void admit_owed(EntityTable& table, EntityShard& shard, bool node_leaves);
-bool runs_owed(const Turn& turn);
-// That host has no more time for them.
-void revoke_owed(EntityTable& table, EntityShard& shard);
-std::size_t queued_owed_tells(const EntityShard& shard);
+// would otherwise be lost. The background work of a durable type waits for the next host instead.
+void admit_owed(EntityTable& table, EntityShard& shard);
 
 }  // namespace shardbus::runtime
