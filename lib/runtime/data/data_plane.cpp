@@ -5,6 +5,7 @@
 
 #include "base/raised.hpp"
 #include "runtime/data/enqueue_intake.hpp"
+#include "runtime/subscriptions/subscriptions.hpp"
 #include "shardbus/codec.hpp"
 #include "wire/outgoing.hpp"
 
@@ -288,6 +289,9 @@ void DataPlane::count_on(const DataPlane& former) {
   }
   parts_.shards.count_on(former.parts_.shards);
   parts_.entities.faults.count_on(former.parts_.entities.faults);
+  const Storage* const storage = former.parts_.storage.get();
+  if (storage != nullptr && storage->subscriptions() != nullptr)
+    parts_.storage->subscriptions()->succeed(*storage->subscriptions());
 }
 
 }  // namespace shardbus::runtime

@@ -27,8 +27,9 @@ const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscriptio
   return found == declared_.end() ? nullptr : &found->second.spec;
 }
 
-// The registry is in the first database, whose outage must not stop the shards of the others. Nor
-// may a damaged one stop the writers. A sweep makes up for what they have missed.
+// The registry is in the first database, whose outage must not stop the shards of the others. A
+// member's copy is enough for them, because no sweep begins before all members have read the
+// change. Nor may a damaged registry stop the writers. A sweep makes up for what they have missed.
 bool RegistryKeeper::may_serve(DurableShard& shard) {
   if (shard.awaited_registry == 0) shard.awaited_registry = reads_.demanded = reads_.begun + 1;
   // What is written here after a receiver has attached here must have its mark.
@@ -40,9 +41,16 @@ bool RegistryKeeper::may_serve(DurableShard& shard) {
     return !has_news_ || !failure_ || std::ranges::none_of(declared_, is_unstored);
   const bool lasts =
       failure_.code() == Errc::store_corrupt || failure_.code() == Errc::version_mismatch;
-  if (reads_.failed < shard.awaited_registry || (shard.database == 0 && !lasts)) return false;
+  const bool has_copy = shard.database != 0 && (has_read_as_member() || was_unused_);
+  if (reads_.failed < shard.awaited_registry || !(has_copy || lasts)) return false;
   served_unread_ = true;
   return true;
+}
+
+void RegistryKeeper::succeed(const RegistryKeeper& former) {
+  was_unused_ =
+      former.registry_.all().empty() && (former.has_read_as_member() || former.was_unused_);
+  served_unread_ = former.served_unread_ || former.owes_sweeps_;
 }
 
 void RegistryKeeper::refresh(Done done) {
@@ -67,6 +75,8 @@ Time RegistryKeeper::next_deadline() const {
 }
 
 void RegistryKeeper::step() {
+  if (reads_.at_join == 0 && parts_.link.databases() != nullptr && !parts_.context.joining)
+    reads_.at_join = reads_.demanded = reads_.begun + 1;
   if (seen_releases_ != parts_.catalog.release_changes()) review_releases();
   if (seen_grants_ != parts_.leases.grants() && !registry_.all().empty()) review_databases();
   if (next_deadline() <= parts_.context.now) read();

@@ -9,7 +9,8 @@ namespace shardbus::subscription {
 // The method of `$node` that has a member read the registry; see Sweep.
 inline constexpr std::string_view kSyncMethod = "sync_subscriptions";
 
-// A cluster without subscriptions reads the registry only after new leases, and never writes it.
+// A cluster without subscriptions reads the registry only at a join and after new leases, and never
+// writes it.
 class RegistryKeeper {
  public:
   using Done = std::function<void(const Status&)>;
@@ -27,6 +28,8 @@ class RegistryKeeper {
   [[nodiscard]] const SubscriptionSpec* declared(const Subscription& subscription) const;
   // See SubscriptionPort.
   bool may_serve(DurableShard& shard);
+  // For a new incarnation of the node.
+  void succeed(const RegistryKeeper& former);
   // `done` follows a read that begins after this call.
   void refresh(Done done);
   // `done` gets ok once that is stored, and the members that answer have read it.
@@ -49,6 +52,9 @@ class RegistryKeeper {
   };
 
   [[nodiscard]] bool has_work() const;
+  [[nodiscard]] bool has_read_as_member() const {
+    return reads_.at_join != 0 && reads_.succeeded >= reads_.at_join;
+  }
   void review_releases();
   void review_databases();
   [[nodiscard]] Registry with_own_news(std::int64_t now_ms) const;
@@ -67,14 +73,15 @@ class RegistryKeeper {
   std::map<std::uint64_t, std::uint64_t> timelines_;  // of this node's leases, by database
   std::uint64_t seen_releases_ = 0, seen_grants_ = 0;
   struct {
-    std::uint64_t demanded = 0, begun = 0, succeeded = 0, failed = 0;
+    std::uint64_t demanded = 0, begun = 0, succeeded = 0, failed = 0, at_join = 0;
   } reads_;
   std::vector<Done> refreshes_;
   std::vector<Change> edits_;
   bool has_news_ = false;       // see with_own_news
   bool served_unread_ = false;  // a shard has done without a read
   bool owes_sweeps_ = false;
-  Status failure_;  // of the last call
+  bool was_unused_ = false;  // as far as the former incarnation knew
+  Status failure_;           // of the last call
   Time not_before_{}, next_poll_ = kNever;
 };
 

@@ -108,6 +108,10 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     if (!std::exchange(stopped_, true) && !works_.empty()) next_review_ = {};
   }
 
+  void succeed(const Subscriptions& former) override {
+    keeper_.succeed(dynamic_cast<const NodeSubscriptions&>(former).keeper_);
+  }
+
   [[nodiscard]] bool is_busy() const override {
     const auto awaits_sweep = [this](const Subscription& one) {
       return one.is_sweeping() && parts_.has_source(one.source);

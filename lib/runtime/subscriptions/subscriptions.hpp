@@ -17,6 +17,8 @@ class Subscriptions : public SubscriptionPort {
   [[nodiscard]] virtual Time next_deadline() const = 0;
   // The node stops. It still marks its sources, and leaves the sending to the next owner.
   virtual void stop_sending() = 0;
+  // For a new incarnation of the node.
+  virtual void succeed(const Subscriptions& former) = 0;
   // For a testing node; see DurableRuntime.
   [[nodiscard]] virtual bool is_busy() const = 0;
   [[nodiscard]] virtual Time next_due() const = 0;

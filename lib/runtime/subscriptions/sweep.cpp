@@ -47,13 +47,18 @@ void Sweep::ask_owners() {
   out.str(subscription_.source);
   ++open_;
   const auto self = shared_from_this();
+  // With several databases, any member may later serve a shard without reading the registry again.
+  const auto unread = std::make_shared<bool>(false);
   parts_.ask_members(
       kSyncMethod, request,
-      [self](const ReplyView& reply) {
+      [self, unread](const ReplyView& reply) {
+        const bool lacks_store = reply.error == Errc::config_mismatch;
+        *unread |= !reply.ok() && !lacks_store && self->parts_.link.databases() != nullptr;
         if (reply.ok()) self->note_shards(reply.payload);
       },
-      [self] {
+      [self, unread] {
         --self->open_;
+        self->all_confirmed_ &= !*unread;
         if (!self->all_confirmed_) self->back_off();
       });
 }
