@@ -56,6 +56,6 @@ def test_when_its_node_stops(site, runners, package):
 def test_without_enough_time_it_runs_its_hook_and_counts_the_rest(site, runners, package):
     runner = runners[package]
     runner.start("stop", worker=fill(site, runner, 50), deadline_ms=8000).result(PATIENCE)
-    assert runner.count_events(event="deactivated") > 0
+    assert runner.count_events(event="deactivated") == 1
     left = TELLS - runner.count_events(event="sleeping")
     assert any(f"left {left} tells unhandled" in line for line in runners.logs()[package])

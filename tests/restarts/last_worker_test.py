@@ -68,7 +68,7 @@ class Backlog(Cluster):
 
     def stop_a(self):
         self["a"].daemon.terminate()
-        self["a"].daemon.wait_for_log("worker.taken_back")
+        wait_until(lambda: any(row["state"] != "up" for row in self["b"].admin("members")))
 
 
 @pytest.mark.parametrize("size", SIZES)
@@ -82,6 +82,17 @@ def test_the_worker_gets_them_although_all_its_nodes_stop(names, size):
     assert site.seen == site.sent and site.hooks[-1] == size
 
 
+def test_a_worker_that_finds_no_other_node_is_taken_back_for_a_long_backlog():
+    with Backlog() as site:
+        site.pause = 0.2
+        site.fill()
+        site.stop_a()
+        site["a"].daemon.wait_for_log("worker.taken_back")
+        site.pause = 0
+        assert site["a"].wait_ended() == 0
+    assert site.seen == site.sent and site.hooks[-1] == len(site.sent)
+
+
 def test_it_also_answers_the_asks_that_were_waiting():
     with Backlog(size=0) as site:
         site.fill()
@@ -93,7 +104,7 @@ def test_it_also_answers_the_asks_that_were_waiting():
         assert site["a"].wait_ended() == 0
 
 
-def test_a_backlog_does_not_delay_the_stop_if_its_worker_has_another_node():
+def test_a_long_backlog_follows_its_worker_to_another_node():
     with Backlog() as site:
         site.pause = 0.5
         site.fill("ab")
@@ -104,10 +115,11 @@ def test_a_backlog_does_not_delay_the_stop_if_its_worker_has_another_node():
 
 
 def test_the_state_follows_a_worker_that_finds_another_node_later():
-    with Backlog("--handoff-timeout=30s") as site:
+    with Backlog() as site:
         site.pause = 0.2
         site.fill("ac")
         site.stop_a()
+        site["a"].daemon.wait_for_log("worker.taken_back")
         site["c"].start()
         site.pause = 0
         assert site["a"].wait_ended() == 0
@@ -134,9 +146,15 @@ def test_a_worker_that_stops_with_its_node_finishes_them(declare):
     with Postgres() as server, Backlog("--store", server.url, declare=declare) as site:
         worker = site.fill()
         site.stop_a()
-        wait_until(lambda begun=len(site.seen): len(site.seen) > begun)
         assert not worker.stop(PATIENCE).cut_work
         assert site["a"].wait_ended() == 0
+    assert site.seen == site.sent
+
+
+def test_a_durable_type_loses_none_if_its_worker_stops_before_the_node():
+    with Postgres() as server, Backlog("--store", server.url, declare=shardbus.define) as site:
+        assert site.fill().stop(PATIENCE).clean
+        assert site["a"].stop() == 0
     assert site.seen == site.sent
 
 
@@ -161,36 +179,3 @@ def test_the_node_counts_those_that_end_with_the_worker():
         worker.stop(6)
         assert site["a"].wait_ended() == 6
         assert f"{len(site.sent) - len(site.seen)} of the accepted messages" in site["a"].log()
-
-
-def test_an_idle_node_serves_the_backlog_of_one_that_stops_with_it():
-    filled, seen = threading.Event(), []
-
-    @shardbus.host("order", shards=1)
-    class Order:
-        def __init__(self, ctx):
-            self.ctx = ctx
-
-        def place(self, number: int):
-            assert filled.wait(PATIENCE)
-            time.sleep(1)  # longer than the coordinator's patience with an idle node
-            self.ctx.entity("stock", "").tell("take", {"number": number})
-
-    @shardbus.host("stock", shards=1)
-    class Stock:
-        def take(self, number: int):
-            seen.append(number)
-
-    with Cluster(*FLAGS) as site:
-        a, b = site.start("a", "b")
-        site.worker(a, [Order])
-        site.worker(b, [Stock])
-        site.wait(types=["order", "stock"])
-        for number in range(4):
-            a.client.entity("order", "").tell("place", {"number": number})
-        a.client.flush(PATIENCE)
-        a.daemon.terminate()
-        b.daemon.terminate()
-        filled.set()
-        assert [a.wait_ended(), b.wait_ended()] == [0, 0]
-    assert seen == list(range(4))

@@ -176,6 +176,10 @@ shardbus_seeds(release_during_join --releases --seed 946689183907 --seeds 1)
 # In this one the higher version attaches first, and its only worker is away for a while.
 shardbus_seeds(higher_version_first --overload --versions --seed 513160694343 --seeds 1)
 
+# In this one a worker that was taken back is never without a tell.
+shardbus_seeds(taken_back_under_load --durable --sticky-workers --worker-slots
+               --seed 98630392897 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

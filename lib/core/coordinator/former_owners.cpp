@@ -3,6 +3,13 @@
 #include <algorithm>
 
 namespace shardbus::coordinator {
+namespace {
+
+bool has_work_left(StopStage stage) {
+  return stage == StopStage::working || stage == StopStage::hooks_due;
+}
+
+}  // namespace
 
 // Nobody hosts the type: what its owners cannot run is owned by nobody, after a while. A living
 // owner that merely cannot be heard keeps its shards. They may come to a node again when that owner
@@ -22,7 +29,7 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     const bool joining = owner != nullptr && !owner->dead && owner->state == MemberState::joining;
     const StopStage stop = owner == nullptr || owner->dead ? StopStage::none : owner->stop;
     // All its types stay, because a handler may call any of them.
-    if (joining || stop == StopStage::working) continue;
+    if (joining || has_work_left(stop)) continue;
     const bool hosts = owner != nullptr && find_hosted(owner->hosts, name) != nullptr;
     Time end = type.unhosted_since +
                (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));
@@ -45,7 +52,7 @@ Time FormerOwners::standby_end(Time now) {
   for (const Peer& peer : members_.peers()) {
     if (peer.dead || !peer.reachable || !peer.leaving) continue;
     ++leaving;
-    if (peer.stop == StopStage::working) ++working;
+    if (has_work_left(peer.stop)) ++working;
   }
   idle_since_ = working > 0 ? kNever : std::min(idle_since_, now);
   if (working > 0) return kNever;

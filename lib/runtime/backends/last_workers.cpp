@@ -11,6 +11,16 @@ namespace shardbus::runtime {
 void LastWorkers::send_away(std::vector<std::string> types) {
   only_here_ = std::move(types);
   if (phase_ == Phase::sent_away || phase_ == Phase::sent_again) retire_all();
+  send_when_due();
+}
+
+void LastWorkers::send_when_due() {
+  if (phase_ != Phase::serving || only_here_.empty()) return;
+  backlog_until_ = std::min(backlog_until_, context_.recent());
+  const DrainDeadlines& deadlines = entities_.deadlines;
+  if (deadlines.patient_until() != kNever && !deadlines.forced() && has_backlog(false)) return;
+  phase_ = Phase::sent_away;
+  retire_all();
 }
 
 void LastWorkers::retire_all() {
@@ -18,6 +28,7 @@ void LastWorkers::retire_all() {
     const TypeInfo* const type = catalog_.find(name);
     if (type == nullptr) continue;
     for (Worker* const worker : workers_.hosts_of(*type)) {
+      if (worker->stops) continue;
       workers_.retire(*worker);
       expected_until_ = context_.now + context_.config.unknown_type_wait;
     }
@@ -28,7 +39,17 @@ void LastWorkers::retire_all() {
 bool LastWorkers::is_stranded(const Work& work) const {
   return work.cell != nullptr && !work.shard->local() &&
          !catalog_.hosted_elsewhere(work.shard->kind.info->name) &&
-         has_awaited_messages(work, context_.now);
+         awaited_in(work, context_.now).queued;
+}
+
+// That of the node's own types counts too, because their handlers may call the workers.
+bool LastWorkers::has_backlog(bool with_running) const {
+  return std::ranges::any_of(entities_.table.works(), [&](const std::unique_ptr<Work>& work) {
+    if (work->cell == nullptr || work->lacks_host()) return false;
+    const Awaited awaited = awaited_in(*work, context_.now, backlog_until_);
+    return (awaited.queued || (with_running && awaited.running)) &&
+           !catalog_.hosted_elsewhere(work->shard->kind.info->name);
+  });
 }
 
 bool LastWorkers::is_searching() const {
@@ -51,7 +72,10 @@ LastWorkers::Verdict LastWorkers::on_hello(const wire::Hello& hello) {
   const bool is_new = refused_.size() < kRefusedMax &&
                       refused_.insert(fnv1a64(hello.process.id, fnv1a64(hello.node.name))).second;
   if ((is_new && others_stay_) || is_searching()) return Verdict::try_others_first;
-  if (phase_ == Phase::sent_away) phase_ = Phase::taken_back;
+  if (phase_ <= Phase::sent_away) {
+    phase_ = Phase::taken_back;
+    backlog_until_ = context_.now;
+  }
   if (phase_ == Phase::sent_again) phase_ = Phase::staying;
   logged_wait_ = false;
   context_.listener->log(
@@ -77,6 +101,8 @@ const Work* LastWorkers::find_unhosted_work() const {
 bool LastWorkers::step(Stop stop) {
   const Time now = context_.now;
   others_stay_ = stop.others_stay;
+  if (stop.has_input) backlog_until_ = now;
+  send_when_due();
   const auto is_on_its_way = [](const auto& one) {
     return one.second.leaving && !one.second.stops;
   };
@@ -88,7 +114,8 @@ bool LastWorkers::step(Stop stop) {
                            "type=" + unhosted->shard->kind.info->name +
                                " reason=its tells would end with this node; start a worker");
   }
-  const bool done = !stop.working && unhosted == nullptr;
+  const bool done =
+      phase_ == Phase::taken_back && !stop.has_input && unhosted == nullptr && !has_backlog(true);
   if (phase_ == Phase::taken_back && (done || now >= entities_.deadlines.patient_until())) {
     phase_ = others_stay_ ? Phase::sent_again : Phase::staying;
     search_ends_ = now + context_.config.handoff_timeout;

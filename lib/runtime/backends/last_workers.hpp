@@ -18,7 +18,7 @@ class LastWorkers {
   // What the node's stop knows.
   struct Stop {
     bool others_stay = true;
-    bool working = false;  // accepted messages are still being handled, or are still coming in
+    bool has_input = false;  // a port outside the plane still has messages for it
   };
 
   LastWorkers(DataContext& context, Catalog& catalog, EntityRuntime& entities,
@@ -33,22 +33,26 @@ class LastWorkers {
   bool step(Stop stop);
 
  private:
+  // The workers first get a while for their backlog, because they may be about to stop as well.
   // In-memory states survive only on another node, so the workers look for one a second time when
   // the backlog is done. If they come back again, they stay to the end.
-  enum class Phase : std::uint8_t { sent_away, taken_back, sent_again, staying };
+  enum class Phase : std::uint8_t { serving, sent_away, taken_back, sent_again, staying };
 
+  void send_when_due();
   void retire_all();
   [[nodiscard]] bool is_stranded(const Work& work) const;
   [[nodiscard]] const Work* find_unhosted_work() const;
+  [[nodiscard]] bool has_backlog(bool with_running) const;
   [[nodiscard]] bool is_searching() const;
 
   DataContext& context_;
   Catalog& catalog_;
   EntityRuntime& entities_;
   WorkerDirectory& workers_;
-  Phase phase_ = Phase::sent_away;
+  Phase phase_ = Phase::serving;
   std::vector<std::string> only_here_;
   std::set<std::uint64_t> refused_;  // hashes of the workers that were told to try the others
+  Time backlog_until_ = kNever;      // later messages do not prolong `serving` or `taken_back`
   Time search_ends_{};               // of the phase `sent_again`
   Time expected_until_{};            // a worker that is silent for longer has gone
   bool others_stay_ = true, logged_wait_ = false;

@@ -26,6 +26,8 @@ Pause RemoteBackend::route(Work& work, Letter* letter) {
   routed_ = router_.route(work, letter);
   if (routed_ == nullptr) return Pause::entity;
   if (letter == nullptr) return Pause::none;
+  if (routed_->finishing && !stopping_.has_time_for(*routed_, *letter)) [[unlikely]]
+    return Pause::entity;  // until the worker retires
   if (letter->traits.suspect) {
     const bool dead = context_.wire->front_is_gone(sessions_.find(routed_->session)->connection);
     if (!suspects_.admit(*routed_, dead, work, *letter)) return Pause::entity;
@@ -35,6 +37,7 @@ Pause RemoteBackend::route(Work& work, Letter* letter) {
 
 void RemoteBackend::tick() {
   by_turn_.answer_fences().tick();
+  stopping_.tick();
   workers_.tick();
   by_shard_.tick();
   balancer_.tick();
@@ -74,6 +77,10 @@ void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
   const TypeInfo& type = *turn->shard->kind.info;
   if (type.releases->has_gaps() || has_adaptable_payload(*turn)) [[unlikely]]
     narrow_payloads(*turn, worker->profiles[type.index].release);
+  const Letter* const first = turn->letters.front();
+  if (first != nullptr && !first->traits.outbox &&
+      (first->traits.chained || (first->message().flags & wire::kFlagFromEntity) != 0))
+    worker->called_by_entity = context_.now;
   Suspects::on_started(*worker, *turn);
   by_turn_.start(*worker, turn);
 }

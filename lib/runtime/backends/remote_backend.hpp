@@ -7,6 +7,7 @@
 
 #include "runtime/backends/last_workers.hpp"
 #include "runtime/backends/shard_protocol.hpp"
+#include "runtime/backends/stopping_workers.hpp"
 #include "runtime/backends/suspects.hpp"
 #include "runtime/backends/turn_protocol.hpp"
 #include "runtime/backends/worker_balancer.hpp"
@@ -64,6 +65,7 @@ class RemoteBackend final : public Backend {
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
   [[nodiscard]] WorkerBalancer& balancer() { return balancer_; }
   [[nodiscard]] LastWorkers& last_workers() { return last_workers_; }
+  [[nodiscard]] StoppingWorkers& stopping() { return stopping_; }
   [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
   // For released, completed, part, part_ack and effect. False: it is malformed.
   bool on_envelope(std::uint64_t session, const wire::Envelope& envelope);
@@ -78,8 +80,8 @@ class RemoteBackend final : public Backend {
   }
   void tick();
   [[nodiscard]] Time next_deadline() const {
-    return std::min(
-        {by_shard_.next_deadline(), balancer_.next_deadline(), workers_.next_deadline()});
+    return std::min({by_shard_.next_deadline(), balancer_.next_deadline(), workers_.next_deadline(),
+                     stopping_.next_deadline()});
   }
 
  private:
@@ -95,6 +97,7 @@ class RemoteBackend final : public Backend {
   WorkerRouter router_;
   WorkerBalancer balancer_{context_, catalog_, entities_.table, workers_};
   LastWorkers last_workers_{context_, catalog_, entities_, workers_};
+  StoppingWorkers stopping_{context_, catalog_, entities_, workers_};
   Suspects suspects_{entities_};
   Worker* routed_ = nullptr;  // by the last `route`, which a turn with messages directly follows
 };

@@ -95,8 +95,8 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Turn
           wire::with_new_parent(message.headers, letter.trace->traceparent));
     }
   }
-  std::string awaited;  // a handler is waiting for a message behind this one
-  if (turn.letters.front()->progress.admitted) {
+  std::string awaited;  // a stopping worker would return a call without a chain
+  if (turn.letters.front()->progress.admitted || worker.finishing) {
     order.calls.front().headers = awaited = wire::with_chain(order.calls.front().headers, {});
   }
   envelope_.clear();

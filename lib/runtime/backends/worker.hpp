@@ -69,14 +69,17 @@ struct Worker {
   std::string label;
   WorkerProcess process;
   Time attached{};
-  Time retired{};                     // while it is leaving
-  std::optional<Time> backlog_until;  // while it stops, and may start the messages that it owes
+  Time retired{};           // while it is leaving
+  Time called_by_entity{};  // the last time
   bool lifecycle = false;
   bool transfer = false;
   bool takes_drops = false;
   bool takes_losses = false;  // in GOODBYE
   bool leaving = false;       // until it has our GOODBYE
   bool stops = false;         // it has asked to leave, and waits for that GOODBYE
+  bool finishing = false;     // it stops, but is still a host; see StoppingWorkers
+  bool awaited = false;       // it may be needed again, so it gets no GOODBYE yet
+  bool out_of_time = false;   // its deadline has cut its backlog
   bool has_deadline = false;  // for its stop; otherwise handoff_timeout limits its handlers
   bool spare = false;         // it is being emptied, to be sent to another node
   std::size_t activations = 0;
@@ -89,8 +92,9 @@ struct Worker {
   WorkerDrops drops;
   std::vector<std::uint64_t> unmoved;  // activations that its leave has yet to visit, oldest last
   std::map<std::string, Behaviour> behaviours;
-  std::set<std::uint32_t> types;              // by TypeInfo::index
-  std::map<std::uint32_t, Profile> profiles;  // likewise, of every type that it has hosted
+  std::set<std::uint32_t> types;               // by TypeInfo::index
+  std::map<std::uint32_t, Profile> profiles;   // likewise, of every type that it has hosted
+  std::map<std::uint32_t, HostedType> offers;  // likewise
   std::map<std::uint32_t, release::DescriptionPtr> descriptions;  // likewise; may be null
   std::map<std::uint64_t, EntityShard*> shards;                   // by EntityShard::key
 };

@@ -72,7 +72,8 @@ bool WorkerBalancer::is_spare(const Worker& worker) {
            placement::has_spare_worker(type.workers.count, others->hosts_elsewhere,
                                        worker.process.addresses);
   };
-  return !worker.leaving && !worker.types.empty() && std::ranges::all_of(worker.types, crowded);
+  return !worker.leaving && !worker.stops && !worker.types.empty() &&
+         std::ranges::all_of(worker.types, crowded);
 }
 
 void WorkerBalancer::spread() {

@@ -1,10 +1,11 @@
 #include "runtime/backends/worker_directory.hpp"
-#include "runtime/entity/slow_drain.hpp"
+#include "runtime/entity/inspection.hpp"
 
 namespace shardbus::runtime {
 namespace {
 
 constexpr std::size_t kMovesAtOnce = 4096;
+constexpr Duration kAwaitingCheck = milliseconds(25);  // it searches the mailboxes
 
 // Each round of the balancer adds moves regardless, so busy entities cannot stall a stop.
 bool may_move_more(const Worker& worker) {
@@ -75,7 +76,8 @@ void WorkerDirectory::resize_backlog() {
 
 void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& offered) {
   if (std::exchange(worker.leaving, false)) withdraw_types(worker, true);
-  worker.backlog_until.reset();
+  awaiting_.erase(type.index);
+  worker.offers[type.index] = offered;
   if (!worker.types.insert(type.index).second) return;
   hosts_[type.index].push_back(&worker);
   const Behaviour& declared = worker.behaviours[type.name];
@@ -166,19 +168,23 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
     std::erase(hosts_[index], &worker);
     count_workers(index);
     if (!finished && !node_leaves_ && !type.owned_elsewhere) continue;
-    type.attached = !hosts_[index].empty() || keeps_for_tells(type);
-    if (type.attached && hosts_[index].empty()) awaiting_.insert(index);
+    const bool waits = hosts_[index].empty() && has_foreign_tells(type);
+    type.attached = !hosts_[index].empty() || (waits && lacks_other_hosts(type));
+    if (waits) awaiting_.insert(index);
   }
   if (finished) worker.types.clear();
   catalog_.announce();
 }
 
-// Tells from other nodes keep their order only in their mailboxes, and those end with the shard.
-bool WorkerDirectory::keeps_for_tells(const TypeInfo& type) {
+bool WorkerDirectory::lacks_other_hosts(const TypeInfo& type) const {
   const HostedType* const others = catalog_.known(type.name);
-  if (node_leaves_ || !type.was_durable || context_.has_older_member() || others == nullptr ||
-      others->hosts_elsewhere.empty() || !others->attached || !others->workers.profiles.empty())
-    return false;
+  if (others == nullptr) return context_.agreed_members.size() > 1;
+  return !others->hosts_elsewhere.empty() && others->attached && others->workers.profiles.empty();
+}
+
+// Tells from other nodes keep their order only in their mailboxes, and those end with the shard.
+bool WorkerDirectory::has_foreign_tells(const TypeInfo& type) {
+  if (node_leaves_ || !type.was_durable || context_.has_older_member()) return false;
   const auto is_foreign = [this](const Letter& one) {
     return one.is_durable_tell() && one.kept.sender() != context_.self().value;
   };
@@ -194,72 +200,44 @@ void WorkerDirectory::tick() {
     if (!worker.leaving) worker.unmoved.clear();
     if (may_move_more(worker)) move_some(worker);
   }
+  if (awaiting_.empty() || context_.now < awaiting_due_) return;
+  awaiting_due_ = context_.now + kAwaitingCheck;
   std::erase_if(awaiting_, [this](std::uint32_t index) {
     TypeInfo& type = catalog_.at(index);
-    if (!hosts_[index].empty()) return true;
-    if (keeps_for_tells(type)) return false;
-    type.attached = false;
-    catalog_.announce();
-    return true;
+    // The workers of the other nodes may have stopped since, before they could take the shards.
+    const bool waits = has_foreign_tells(type), keeps = waits && lacks_other_hosts(type);
+    if (std::exchange(type.attached, keeps) != keeps) catalog_.announce();
+    return !waits;
   });
 }
 
 Time WorkerDirectory::next_deadline() const {
   const auto is_moving = [](const auto& one) { return may_move_more(one.second); };
-  return std::ranges::any_of(workers_, is_moving) ? context_.now : kNever;
+  if (std::ranges::any_of(workers_, is_moving)) return context_.now;
+  return awaiting_.empty() ? kNever : std::max(awaiting_due_, context_.now);
 }
 
 void WorkerDirectory::begin_leave() {
   node_leaves_ = true;
   for (auto& [session, worker] : workers_) {
-    if (!worker.leaving) continue;
-    withdraw_types(worker, false);
-    admit_backlog(worker);
+    if (worker.leaving) withdraw_types(worker, false);
   }
-}
-
-bool WorkerDirectory::is_unhosted(const TypeInfo& type) {
-  return !type.local && hosts_[type.index].empty() && !catalog_.hosted_elsewhere(type.name);
-}
-
-void WorkerDirectory::admit_backlog(const Worker& worker) {
-  if (!worker.backlog_until) return;
-  for (const auto& [key, shard] : worker.shards) {
-    if (is_unhosted(*shard->kind.info)) admit_owed(entities_.table, *shard, node_leaves_);
-  }
-}
-
-void WorkerDirectory::on_stop(Worker& worker, const wire::WorkerStop& stop) {
-  if (stop.unbounded) worker.has_deadline = false;
-  // A worker without slots has been sent its messages already.
-  if (!std::exchange(worker.stops, true) && worker.pools.front()->slots.bounded()) {
-    worker.backlog_until =
-        stop.time ? context_.now + *stop.time - DrainDeadlines::reserve_of(*stop.time) : kNever;
-  }
-  retire(worker);
 }
 
 void WorkerDirectory::retire(Worker& worker) {
   if (!std::exchange(worker.leaving, true)) worker.retired = context_.now;
   withdraw_types(worker, worker.activations == 0);
-  admit_backlog(worker);
   evacuate(worker);
 }
 
 void WorkerDirectory::evacuate(Worker& worker) {
   using Mode = EntityShard::Mode;
-  if (worker.backlog_until &&
-      context_.now >= std::min(*worker.backlog_until, entities_.deadlines.patient_until())) {
-    worker.backlog_until.reset();
-    for (const auto& [key, shard] : worker.shards) revoke_owed(entities_.table, *shard);
-  }
   for (const auto& [key, shard] : std::map(worker.shards)) {
     if (shard->backend == nullptr || assigned(*shard) != &worker) continue;
     Worker* const heir =
         worker.has_deadline && shard->kind.local == nullptr ? least_loaded(*shard, true) : nullptr;
     if (heir != nullptr && (shard->mode == Mode::serving || shard->mode == Mode::rehosting)) {
       set_home(*shard, *heir);
-      if (shard->draining()) revoke_owed(entities_.table, *shard);
       if (shard->draining()) entities_.moves.call_off(*shard);
     } else {
       entities_.moves.drain(*shard, Mode::rehosting);
@@ -301,8 +279,10 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
   if (!worker.takes_losses) return losses;
   for (const EntityShard* const shard : entities_.table.shards()) {
     const TypeInfo& type = *shard->kind.info;
-    if (!worker.profiles.contains(type.index) || !is_unhosted(type)) continue;
-    if (shard->kind.durable == nullptr) losses.tells += queued_owed_tells(*shard);
+    if (!worker.profiles.contains(type.index) || type.local || !hosts_[type.index].empty() ||
+        catalog_.hosted_elsewhere(type.name))
+      continue;
+    if (worker.out_of_time && shard->kind.durable == nullptr) losses.tells += queued_tells(*shard);
     if (node_leaves_) continue;
     for (const Cell::Owner& cell : shard->cells) {
       if (cell->work != nullptr && cell->work->state.saved()) ++losses.states[type.name];
@@ -314,6 +294,7 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
 void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   // The next node could not hold the messages of those activations.
   if (worker.committing > 0 && !worker.stops) return;
+  if (worker.awaited) return;
   if (!worker.shards.empty() || worker.activations > 0 || !std::exchange(worker.leaving, false))
     return;
   if (!worker.types.empty()) withdraw_types(worker, true);

@@ -28,8 +28,6 @@ class WorkerDirectory {
   void host(Worker& worker, TypeInfo& type, const HostedType& offered);
   // It gets no new shards, and gives up those that it has. GOODBYE follows its last entity.
   void retire(Worker& worker);
-  // It retires at its own request, and first handles the messages that have no other host.
-  void on_stop(Worker& worker, const wire::WorkerStop& stop);
   // Repeats what `retire` does, for the entities and hosts that have come since.
   void evacuate(Worker& worker);
   void learn_version(Worker& worker, std::uint32_t type, std::uint32_t version);
@@ -66,14 +64,15 @@ class WorkerDirectory {
   }
   // Whether the type has no worker, and is announced only for the sake of its queued tells.
   [[nodiscard]] bool awaits_worker(const TypeInfo& type) const {
-    return awaiting_.contains(type.index);
+    return type.attached && awaiting_.contains(type.index);
   }
   void tick();
   [[nodiscard]] Time next_deadline() const;
 
  private:
   void move_some(Worker& worker);
-  bool keeps_for_tells(const TypeInfo& type);
+  bool has_foreign_tells(const TypeInfo& type);
+  [[nodiscard]] bool lacks_other_hosts(const TypeInfo& type) const;
   void withdraw_types(Worker& worker, bool finished);
   void configure(const TypeInfo& type);
   void count_workers(std::uint32_t type);
@@ -81,8 +80,6 @@ class WorkerDirectory {
   void move_when_idle(const WorkerActivation& activation);
   Worker* least_loaded(const EntityShard& shard, bool needs_lifecycle);
   Worker* choose(const EntityShard& shard);
-  [[nodiscard]] bool is_unhosted(const TypeInfo& type);
-  void admit_backlog(const Worker& worker);
   [[nodiscard]] wire::StopLosses losses_of(const Worker& worker);
   void say_goodbye_if_done(Worker& worker);
   void resize_backlog();
@@ -95,7 +92,8 @@ class WorkerDirectory {
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
   std::unordered_map<std::uint64_t, Worker*> assigned_;
   WorkerActivations activations_;
-  std::set<std::uint32_t> awaiting_;  // types; see `awaits_worker`
+  std::set<std::uint32_t> awaiting_;  // types with foreign tells and no worker
+  Time awaiting_due_{};
   bool node_leaves_ = false;
 };
 

@@ -179,7 +179,9 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       std::vector<HostedType> types;
       if (wire::decode_offer(envelope, types) != Errc::ok) break;
       Worker& worker = *remote_.workers().find(session->number);
-      if (types.empty()) return remote_.workers().on_stop(worker, wire::decode_stop(envelope));
+      if (types.empty())
+        return remote_.stopping().on_stop(worker, wire::decode_stop(envelope),
+                                          session->closing.begun());
       worker.stops = false;
       if (remote_.workers().node_leaves() || session->closing.begun())
         return remote_.workers().retire(worker);

@@ -88,9 +88,10 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
 void GracefulStop::hand_over(DataPlane& plane) {
   DataParts& parts = plane.parts();
   if (parts.standing.alone) progress_.senders = std::max(progress_.senders, Senders::handlers);
+  parts.remote.stopping().set_last_nodes(parts.standing.all_leave);
   const bool busy = has_input_ || plane.inspect().owes(asks_until_);
   const bool awaits_worker = parts.remote.last_workers().step(
-      {.others_stay = parts.standing.others_stay, .working = busy});
+      {.others_stay = parts.standing.others_stay, .has_input = has_input_});
   // The last clients go only when the work is done, because a handler may be using one of them.
   if (parts.standing.others_stay) {
     parts.session_closer.drain(DrainScope::mobile_clients, parts.standing);
@@ -107,9 +108,22 @@ void GracefulStop::hand_over(DataPlane& plane) {
     outbox_settled_ = parts.storage->settle_outbox() && uncommitted_changes(parts) == 0;
     working = !outbox_settled_;
   }
-  const bool has_time = parts.context.now < parts.entities.deadlines.patient_until();
-  const StopStage idle = has_time ? StopStage::standby : StopStage::closing;
-  progress_.stage = working ? StopStage::working : idle;
+  if (working || parts.standing.others_work) worked_at_ = parts.context.now;
+  progress_.stage = working ? StopStage::working : stage_when_idle(plane);
+}
+
+// If the whole cluster stops, the hooks run while the entities that they call still have owners.
+StopStage GracefulStop::stage_when_idle(DataPlane& plane) {
+  constexpr Duration kRest = milliseconds(250);  // work may be on its way between two idle nodes
+  DataParts& parts = plane.parts();
+  ShardMoves& moves = parts.entities.moves;
+  if (parts.context.now >= parts.entities.deadlines.patient_until()) return StopStage::closing;
+  if (!parts.standing.all_leave || parts.standing.alone) return StopStage::standby;
+  if (!std::exchange(expects_hooks_, true)) moves.expect_last_hooks();
+  if (!moves.owes_last_hooks()) return StopStage::standby;
+  if (parts.context.now >= std::max(worked_at_, asks_until_) + kRest && !moves.any_draining())
+    moves.start_last_hooks();
+  return StopStage::hooks_due;
 }
 
 // Callbacks may ask again without end, so their asks count only until the handlers have ended.

@@ -44,6 +44,7 @@ class GracefulStop {
 
  private:
   void hand_over(DataPlane& plane);
+  StopStage stage_when_idle(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);
   std::string_view finish_work(DataPlane& plane);
   std::string_view close(DataPlane& plane);
@@ -53,7 +54,8 @@ class GracefulStop {
   std::string_view waits_for_ = "the handoff of its shards";
   Time deadline_ = kNever;
   Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
-  bool calls_ended_ = false, outbox_settled_ = false;
+  Time worked_at_{};          // when any leaving node last did
+  bool calls_ended_ = false, outbox_settled_ = false, expects_hooks_ = false;
   bool was_idle_ = false, has_input_ = false;
   std::optional<std::set<std::uint64_t>> own_asks_;  // the slots that the stop waits for
   // Losses from before the stop are not its outcome.

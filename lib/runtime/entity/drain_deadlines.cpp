@@ -153,8 +153,6 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
     const Turn* const turn = oldest_handler(shard);
     if (turn != nullptr && (now - turn->since >= long_handler() || precedes_drain(*turn)))
       progress.handler_seen = now;
-    if (turn != nullptr && runs_owed(*turn))
-      progress.advanced = std::max(progress.advanced, turn->since);
     // Asked this early, the worker has usually answered by the time that it matters.
     if (now >= progress.advanced + context_.config.handoff_timeout / 2)
       shard.backend->may_start_unread(shard, progress.advanced);

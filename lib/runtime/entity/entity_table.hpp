@@ -70,8 +70,7 @@ struct Work {
   }
   // A message is as urgent as any that waits behind it.
   [[nodiscard]] core::WorkClass class_from(const Letter& next_message) const {
-    if (next_message.sequence <= hints.last_chained ||
-        (next_message.progress.admitted && !next_message.progress.owed))
+    if (next_message.sequence <= hints.last_chained || next_message.progress.admitted)
       return core::WorkClass::awaited;
     return next_message.sequence <= hints.last_ask ? core::WorkClass::ask
                                                    : core::WorkClass::background;

@@ -8,12 +8,28 @@
 namespace shardbus::runtime {
 namespace {
 
+// Whether it would not come again by itself.
+bool is_sent_once(const Work& work, const Letter& letter) {
+  if (letter.progress.tick != 0 || letter.traits.reminder || letter.traits.outbox) return false;
+  // The read of a watch is made again by the node that its watcher goes to.
+  return !work.lacks_host() || !wire::parse_headers(letter.message().headers).read;
+}
+
+bool is_plain_tell(const Letter& letter) {
+  return letter.kept.asker() == kNoNode && letter.progress.tick == 0 && !letter.traits.reminder;
+}
+
+template <class Matches>
+bool runs_any(const Work& work, const Matches& matches) {
+  return std::ranges::any_of(work.turns, [&matches](const std::shared_ptr<Turn>& turn) {
+    return turn->letters.find(matches) != nullptr;
+  });
+}
+
 std::uint64_t count_owed(Work& work, Time began, Time now, std::uint64_t limit) {
   std::uint64_t count = 0;
   const auto reaches_limit = [&](const Letter& letter) {
-    if (letter.progress.tick != 0 || letter.traits.reminder || letter.traits.outbox) return false;
-    // The read of a watch is made again by the node that its watcher goes to.
-    if (work.lacks_host() && wire::parse_headers(letter.message().headers).read) return false;
+    if (!is_sent_once(work, letter)) return false;
     if (letter.kept.asker() == kNoNode || (letter.queued <= began && !letter.expired(now))) ++count;
     return count >= limit;
   };
@@ -40,6 +56,26 @@ bool owes_messages(const EntityTable& table, Time began, Time now, bool left) {
     return count_owed(*work, began, now, 1) > 0 && !work->lacks_host() &&
            !(left && lacks_lease(*work->shard));
   });
+}
+
+Awaited awaited_in(const Work& work, Time now, Time until) {
+  const auto is_awaited = [&](const Letter& letter) {
+    return letter.queued <= until && !letter.expired(now) && is_sent_once(work, letter);
+  };
+  return {work.mailbox.find(is_awaited) != nullptr, runs_any(work, is_awaited)};
+}
+
+bool has_tells(const Work& work) {
+  return work.mailbox.find(is_plain_tell) != nullptr || runs_any(work, is_plain_tell);
+}
+
+std::size_t queued_tells(const EntityShard& shard) {
+  std::size_t tells = 0;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work == nullptr) continue;
+    for (const Letter& letter : cell->work->mailbox) tells += is_plain_tell(letter) ? 1 : 0;
+  }
+  return tells;
 }
 
 std::vector<ShardLoad> shard_loads(EntityTable& table, std::string_view only) {

@@ -25,6 +25,13 @@ std::vector<TypeStats> stats_by_type(EntityTable& table);
 std::uint64_t owed_messages(const EntityTable& table, Time began, Time now);
 // Whether any of them has a host. A node that has `left` cannot count on a lease that it lacks.
 bool owes_messages(const EntityTable& table, Time began, Time now, bool left);
+// Whether an entity has such tells, or asks whose callers still wait, that were queued by `until`.
+struct Awaited {
+  bool queued = false, running = false;
+};
+Awaited awaited_in(const Work& work, Time now, Time until = kNever);
+bool has_tells(const Work& work);
+std::size_t queued_tells(const EntityShard& shard);
 struct EntityActivity {
   bool active = false;
   std::uint64_t queued = 0;   // messages

@@ -435,9 +435,20 @@ void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why,
   parts_.table.unpause(shard);
 }
 
-void ShardMoves::give_up_states() {
+void ShardMoves::expect_last_hooks() {
   for (EntityKind& kind : parts_.table.kinds())
     kind.owes_hooks = kind.behaviour.hooks || kind.worker_hooks;
+  hook_rounds_ = 0;
+}
+
+bool ShardMoves::owes_last_hooks() const {
+  return std::ranges::any_of(parts_.table.shards(), [](const EntityShard* shard) {
+    return shard->kind.owes_hooks && shard->active > 0;
+  });
+}
+
+void ShardMoves::give_up_states() {
+  expect_last_hooks();
   for (EntityShard* const shard : parts_.table.shards()) {
     if (shard->mode == Mode::moving || shard->mode == Mode::arriving) continue;
     lose_saved(*shard);

@@ -81,6 +81,9 @@ class ShardMoves {
   // Those of workers follow later, since a deactivation ends the work that answers kept ports.
   // So do those of entities that other hooks have activated. False: none was left to start.
   bool start_last_hooks();
+  [[nodiscard]] bool owes_last_hooks() const;
+  // Those two need this first, or `give_up_states`.
+  void expect_last_hooks();
 
   // Ends drains that make no progress.
   void tick();

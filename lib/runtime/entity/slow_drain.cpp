@@ -40,31 +40,7 @@ std::vector<Letter*> up_to_needed_call(const Work& work) {
 }  // namespace
 
 bool precedes_drain(const Turn& turn) {
-  if (turn.kind != Turn::Kind::invoke) return false;
-  const Letter::Progress& own = turn.letters.front()->progress;
-  return !own.admitted || own.owed;
-}
-
-void admit_owed(EntityTable& table, EntityShard& shard) {
-  constexpr std::size_t kPerEntity = 256;  // so that the host can still end before its deadline
-  for (const Cell::Owner& cell : shard.cells) {
-    Work* const work = cell->work;
-    if (work == nullptr) continue;
-    std::size_t left = kPerEntity;
-    const auto admit = [&](Letters& letters) {
-      for (Letter& letter : letters) {
-        if (left == 0 || (shard.kind.durable != nullptr && letter.sequence > work->hints.last_ask))
-          return;
-        --left;
-        if (letter.progress.tick != 0 || std::exchange(letter.progress.admitted, true)) continue;
-        letter.progress.owed = true;
-        EntityTable::note(*work, letter);
-      }
-    };
-    for (const std::shared_ptr<Turn>& turn : work->turns) admit(turn->letters);  // may come back
-    admit(work->mailbox);
-    table.schedule(*work);
-  }
+  return turn.kind == Turn::Kind::invoke && !turn.letters.front()->progress.admitted;
 }
 
 void LongHandlers::add(const EntityShard& shard, Time long_ago) {

@@ -31,8 +31,4 @@ void note_needed(EntityShard& shard, const Letter& ask);
 // at a time. Probing for each would slow the very backlog that the handler waits behind.
 void serve_needed(EntityTable& table, EntityShard& shard);
 
-// For a shard whose last host is leaving: lets the messages run that have been waiting for it, and
-// would otherwise be lost. The background work of a durable type waits for the next host instead.
-void admit_owed(EntityTable& table, EntityShard& shard);
-
 }  // namespace shardbus::runtime

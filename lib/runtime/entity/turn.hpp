@@ -63,7 +63,6 @@ struct Letter {
     Time give_up{};                    // set while its shard is paused
     MethodLoad* method = nullptr;      // once it has been looked up
     bool admitted = false;             // runs although its shard is draining
-    bool owed = false;                 // admitted by `admit_owed`, so no handler is waiting for it
     bool lacks_host = false;           // it has waited for another release
     bool cancelled = false;            // after its turn was opened
   };

@@ -44,8 +44,9 @@ void write_worker(AdminWriter& out, DataParts& parts, const Worker& worker) {
   out.entry("id", worker.process.id);
   out.entry("language", worker.process.language);
   out.entry("package", worker.process.package);
-  out.entry("state",
-            worker.leaving || worker.spare || worker.types.empty() ? "leaving" : "serving");
+  out.entry("state", worker.leaving || worker.stops || worker.spare || worker.types.empty()
+                         ? "leaving"
+                         : "serving");
   out.entry("uptime_ms", (parts.context.now - worker.attached) / milliseconds(1));
   out.entry("entities", worker.activations);
   out.entry("running", worker.invokes);

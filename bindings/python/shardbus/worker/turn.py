@@ -214,7 +214,7 @@ class Turn(Scope):
     def may_return(self) -> bool:
         """Whether a leaving worker may pass it on. A handler may be waiting for a chained call."""
         return (self.is_invoke and not self.started and self.context._activation is not None
-                and "$chain" not in (self.calls[0][wire.HEADERS] or ()))
+                and any("$chain" not in (call[wire.HEADERS] or ()) for call in self.calls[:1]))
 
     def close(self, outcome: int, session: Session) -> bytes | None:
         """Sends what must precede the report, and returns the report's data."""

@@ -170,7 +170,10 @@ class TurnDelivery(Delivery):
 
     def return_unstarted(self) -> None:
         for slot in list(self.busy):
-            self._interrupt(slot)
+            # The node may have no other host for the calls that it sends with a chain.
+            if any(turn.may_return() or not turn.is_invoke
+                   for turn in (*slot.running, *slot.queue)):
+                self._interrupt(slot)
 
     def drop_all(self) -> None:
         for slot in self._slots.values():

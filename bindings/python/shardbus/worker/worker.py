@@ -138,7 +138,7 @@ class Worker(Caller):
         In the last part of `timeout` nothing begins any more: what still waits goes back unbegun.
         An entity whose handler is not done then loses its state. Large states that are on their way
         to the node extend the time, and so do tells that wait for credit from a live node.
-        The last host of an in-memory type first handles all its waiting messages, if there is time.
+        The last host of a type first handles all its waiting messages, if there is time.
 
         It logs and returns what was abandoned or lost, and raises nothing for that.
         """

@@ -268,6 +268,29 @@ TEST_F(SchedulingTest, TheLastWorkerFinishesWhatWaitedForItsSlots) {
   }
 }
 
+TEST_F(SchedulingTest, AStoppingWorkerHostsAgainIfTheOtherNodesLoseTheirs) {
+  const auto others_have = [this](std::uint32_t workers) {
+    HostedType type{"job", kShards};
+    type.hosts_elsewhere = {workers};
+    pass(node_, [&] { node_.plane->cluster().set_known_types({type}); });
+  };
+  attach(1);
+  others_have(1);
+  for (const char* payload : {"first", "second"}) tell("id", payload);
+  Catalog& catalog = node_.plane->parts().catalog;
+  catalog.at(catalog.find("job")->index).owned_elsewhere = true;
+  std::string leave;
+  wire::encode_offer(leave, {});
+  pass(node_, [&] { node_.plane->front().on_frame(kWorker, false, leave); });
+  finish(1s);
+  wait(100ms);
+  EXPECT_TRUE(in_worker().empty() && node_.listener.hosted.empty());
+  others_have(0);
+  for (int i = 0; i < 2; ++i) wait(100ms);
+  EXPECT_EQ(in_worker(), Names{"second"});
+  EXPECT_EQ(node_.listener.hosted.size(), 1U);
+}
+
 TEST_F(SchedulingTest, CallsFromHandlersDoNotShutOthersOut) {
   attach(1);
   for (const char* id : {"a", "b"}) ask(id, wire::with_chain({}, {{"front", id, 1}}));
