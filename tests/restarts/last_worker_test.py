@@ -2,6 +2,7 @@
 
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 import pytest
@@ -139,6 +140,19 @@ def test_a_worker_without_enough_time_runs_its_hooks_and_counts_the_rest():
         report = site.fill().stop(8)
         assert site.hooks == [len(site.seen)] and not report.abandoned
         assert report.cut_work and report.unhandled_tells == len(site.sent) - len(site.seen)
+
+
+def test_the_hook_of_an_idle_entity_does_not_wait_for_the_end_of_a_long_backlog():
+    with Backlog() as site, ThreadPoolExecutor() as pool:
+        site.pause = 0.1
+        worker = site.fill()
+        site["a"].client.entity("slow", "idle").ask("take", {"number": -1})
+        stopped = pool.submit(worker.stop, 24)
+        wait_until(lambda: site.hooks)
+        site.pause = 0
+        assert not stopped.result().cut_work
+        assert stopped.result().lost_states == {"slow": 2}
+    assert site.hooks == [1, len(site.sent)]
 
 
 @pytest.mark.parametrize("declare", [shardbus.host, shardbus.define])

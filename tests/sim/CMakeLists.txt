@@ -180,6 +180,10 @@ shardbus_seeds(higher_version_first --overload --versions --seed 513160694343 --
 shardbus_seeds(taken_back_under_load --durable --sticky-workers --worker-slots
                --seed 98630392897 --seeds 1)
 
+# In this one the workers are taken back while no node stays, and then one joins.
+shardbus_seeds(taken_back_before_join --sticky-workers --overload --versions
+               --seed 277551092748 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

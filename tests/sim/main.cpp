@@ -279,31 +279,7 @@ std::string draw_if_random(std::string seed) {
   return seed;
 }
 
-void add_options(CLI::App& app, Options& options) {
-  RunOptions& run = options.run;
-  app.add_option("--seeds", run.seeds, "how many seeds to run")
-      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
-      ->capture_default_str();
-  app.add_option("--seed", run.first, "the first seed; `random` draws one and prints it")
-      ->transform(draw_if_random)
-      ->capture_default_str();
-  app.add_flag("--keep-going", run.keep_going, "run all seeds, and list every one that breaks");
-  app.add_option("--jobs", run.jobs, "threads; each runs whole seeds; default: one per core")
-      ->check(CLI::Range(1, 256));
-  app.add_option("--nodes", run.scenario.machines,
-                 "nodes per cluster; default: 3 to 7, from the seed")
-      ->check(CLI::Range(2, 20));
-  app.add_option("--entities", run.scenario.entities,
-                 "entities that are called; default: 4 to 30, from the seed")
-      ->check(CLI::Range(1, 1000));
-  std::vector<std::string> downing;
-  for (const auto& [name, rules] : policies()) downing.push_back(name);
-  app.add_option(
-         "--downing", options.downing,
-         "policy of all nodes; keep-oldest-alone has down_if_alone off, static-quorum needs "
-         "a majority of the nodes")
-      ->check(CLI::IsMember(downing))
-      ->capture_default_str();
+void add_modes(CLI::App& app, RunOptions& run) {
   app.add_flag("--durable", run.scenario.durable, "a bank of durable entities, with store faults");
   app.add_flag("--workers", run.scenario.workers, "as --durable, with every account in a worker");
   app.add_flag("--releases", run.scenario.releases,
@@ -330,6 +306,34 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--splits", run.scenario.splits,
                "also split, merge and isolate, with crashes at each step");
   app.add_flag("--calm", run.scenario.calm, "a network that does nothing but what faults do to it");
+}
+
+void add_options(CLI::App& app, Options& options) {
+  RunOptions& run = options.run;
+  app.add_option("--seeds", run.seeds, "how many seeds to run")
+      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
+      ->capture_default_str();
+  app.add_option("--seed", run.first, "the first seed; `random` draws one and prints it")
+      ->transform(draw_if_random)
+      ->capture_default_str();
+  app.add_flag("--keep-going", run.keep_going, "run all seeds, and list every one that breaks");
+  app.add_option("--jobs", run.jobs, "threads; each runs whole seeds; default: one per core")
+      ->check(CLI::Range(1, 256));
+  app.add_option("--nodes", run.scenario.machines,
+                 "nodes per cluster; default: 3 to 7, from the seed")
+      ->check(CLI::Range(2, 20));
+  app.add_option("--entities", run.scenario.entities,
+                 "entities that are called; default: 4 to 30, from the seed")
+      ->check(CLI::Range(1, 1000));
+  std::vector<std::string> downing;
+  for (const auto& [name, rules] : policies()) downing.push_back(name);
+  app.add_option(
+         "--downing", options.downing,
+         "policy of all nodes; keep-oldest-alone has down_if_alone off, static-quorum needs "
+         "a majority of the nodes")
+      ->check(CLI::IsMember(downing))
+      ->capture_default_str();
+  add_modes(app, run);
   app.add_option("--without", options.without, "numbers of faults to leave out")->delimiter(',');
   app.add_flag("--minimise", options.minimise,
                "make the seed of --seed smaller for as long as it breaks, and print what is left");

@@ -23,6 +23,11 @@ void LastWorkers::send_when_due() {
   retire_all();
 }
 
+void LastWorkers::on_handed_over() {
+  phase_ = Phase::sent_again;
+  retire_all();
+}
+
 void LastWorkers::retire_all() {
   for (const std::string& name : only_here_) {
     const TypeInfo* const type = catalog_.find(name);
@@ -30,6 +35,7 @@ void LastWorkers::retire_all() {
     for (Worker* const worker : workers_.hosts_of(*type)) {
       if (worker->stops) continue;
       workers_.retire(*worker);
+      search_ends_ = context_.now + context_.config.handoff_timeout;
       expected_until_ = context_.now + context_.config.unknown_type_wait;
     }
   }
@@ -52,8 +58,9 @@ bool LastWorkers::has_backlog(bool with_running) const {
   });
 }
 
+// The coordinator's own patience began with the stop, and the backlog may have used it up.
 bool LastWorkers::is_searching() const {
-  return phase_ == Phase::sent_again && others_stay_ &&
+  return (phase_ == Phase::sent_away || phase_ == Phase::sent_again) && others_stay_ &&
          context_.now < std::min(search_ends_, entities_.deadlines.patient_until());
 }
 
@@ -71,12 +78,13 @@ LastWorkers::Verdict LastWorkers::on_hello(const wire::Hello& hello) {
   if (std::ranges::none_of(entities_.table.works(), needs_it)) return Verdict::unneeded;
   const bool is_new = refused_.size() < kRefusedMax &&
                       refused_.insert(fnv1a64(hello.process.id, fnv1a64(hello.node.name))).second;
-  if ((is_new && others_stay_) || is_searching()) return Verdict::try_others_first;
+  if ((is_new && others_stay_) || (phase_ == Phase::sent_again && is_searching()))
+    return Verdict::try_others_first;
   if (phase_ <= Phase::sent_away) {
     phase_ = Phase::taken_back;
     backlog_until_ = context_.now;
   }
-  if (phase_ == Phase::sent_again) phase_ = Phase::staying;
+  if (phase_ == Phase::sent_again && others_stay_) phase_ = Phase::staying;
   logged_wait_ = false;
   context_.listener->log(
       LogLevel::info, "worker.taken_back",
@@ -117,10 +125,10 @@ bool LastWorkers::step(Stop stop) {
   const bool done =
       phase_ == Phase::taken_back && !stop.has_input && unhosted == nullptr && !has_backlog(true);
   if (phase_ == Phase::taken_back && (done || now >= entities_.deadlines.patient_until())) {
-    phase_ = others_stay_ ? Phase::sent_again : Phase::staying;
+    phase_ = Phase::sent_again;  // if no node stays, they go when one joins
     search_ends_ = now + context_.config.handoff_timeout;
     refused_.clear();
-    if (phase_ == Phase::sent_again) retire_all();
+    if (others_stay_) retire_all();
   }
   return unhosted != nullptr || is_searching();
 }

@@ -31,6 +31,8 @@ class LastWorkers {
   Verdict on_hello(const wire::Hello& hello);
   // Call it until the handoff has ended. Returns whether the shards have to stay for a worker.
   bool step(Stop stop);
+  // The node has no more shards, so its buffered messages need the workers on another one.
+  void on_handed_over();
 
  private:
   // The workers first get a while for their backlog, because they may be about to stop as well.

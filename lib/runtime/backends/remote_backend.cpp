@@ -25,9 +25,10 @@ Pause RemoteBackend::check(EntityShard& shard) {
 Pause RemoteBackend::route(Work& work, Letter* letter) {
   routed_ = router_.route(work, letter);
   if (routed_ == nullptr) return Pause::entity;
-  if (letter == nullptr) return Pause::none;
-  if (routed_->finishing && !stopping_.has_time_for(*routed_, *letter)) [[unlikely]]
+  if (routed_->finishing && (letter == nullptr || !stopping_.has_time_for(*routed_, *letter)))
+      [[unlikely]]
     return Pause::entity;  // until the worker retires
+  if (letter == nullptr) return Pause::none;
   if (letter->traits.suspect) {
     const bool dead = context_.wire->front_is_gone(sessions_.find(routed_->session)->connection);
     if (!suspects_.admit(*routed_, dead, work, *letter)) return Pause::entity;

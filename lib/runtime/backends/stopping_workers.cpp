@@ -12,16 +12,34 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
   // A worker without slots has been sent its messages already.
   if (drained || !worker.pools.front()->slots.bounded()) return workers_.retire(worker);
   Stop& own = stops_[worker.session] = {kNever, context_.recent(), context_.config.handoff_timeout};
-  if (stop.time) {
-    own.finish_by = context_.now + *stop.time - DrainDeadlines::reserve_of(*stop.time);
-    own.patience = std::min<Duration>(own.patience, *stop.time / 4);
+  own.began = own.queued_until;
+  if (!stop.unbounded) {
+    const Duration time = stop.time ? *stop.time : context_.config.handoff_timeout;
+    own.finish_by = context_.now + time - DrainDeadlines::reserve_of(time);
+    own.deactivates_idle_at = context_.now + time / 4;
+    own.patience = std::min(own.patience, time / 4);
   }
   if (!review(worker, own)) stops_.erase(worker.session);
 }
 
+// The backlog of an in-memory type is tried anyway, because it cannot wait for another worker.
 bool StoppingWorkers::has_time_for(const Worker& worker, Letter& letter) const {
+  const Stop& stop = stops_.at(worker.session);
   return letter.traits.chained ||
-         context_.now + letter.method().elapsed.mean() < stops_.at(worker.session).finish_by;
+         (letter.kind->durable == nullptr && letter.queued <= stop.began) ||
+         context_.now + letter.method().elapsed.mean() < stop.finish_by;
+}
+
+// Their hooks may need more time than a long backlog would leave them.
+void StoppingWorkers::deactivate_idle(const Worker& worker) {
+  for (const std::uint64_t number : workers_.activations().in(worker)) {
+    const WorkerActivation& one = *workers_.activations().find(number);
+    if (one.cell->phase() != core::Phase::active || one.shard->draining()) continue;
+    Work& work = entities_.table.work(*one.shard, *one.cell);
+    if (work.mailbox.empty() && work.turns.empty())
+      work.state.request_stop(EntityState::Stop::when_idle, StopReason::moved);
+    entities_.table.schedule(work);
+  }
 }
 
 void StoppingWorkers::tick() {
@@ -111,6 +129,10 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   const bool has_time = now < stop.finish_by;
   if (busy && has_time) {
     worker.finishing = worker.awaited = true;
+    if (now >= stop.deactivates_idle_at) {
+      stop.deactivates_idle_at = kNever;
+      deactivate_idle(worker);
+    }
     if (!worker.leaving) return true;
     stop.hosts_again = true;
     for (const auto& [index, offer] : worker.offers)

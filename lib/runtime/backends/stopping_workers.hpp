@@ -33,6 +33,7 @@ class StoppingWorkers {
     Time finish_by;
     Time queued_until;  // later messages are not part of this round's backlog
     Duration patience;  // with a handler that takes longer than usual
+    Time began{}, deactivates_idle_at = kNever;
     int rounds = 1;
     bool hosts_again = false;  // the hosts on other nodes may be workers in the same position
   };
@@ -46,6 +47,7 @@ class StoppingWorkers {
 
   Backlog survey(const Worker& worker, const Stop& stop);
   void survey(const Worker& worker, const Stop& stop, Work& work, Backlog& backlog) const;
+  void deactivate_idle(const Worker& worker);
   // Returns whether the worker is still needed.
   bool review(Worker& worker, Stop& stop);
 

@@ -170,6 +170,7 @@ std::string_view GracefulStop::close(DataPlane& plane) {
     progress_.stage = has_input_ ? StopStage::working : StopStage::closing;
   if (!parts.left) {
     plane.front().say_goodbye();
+    if (parts.standing.gets_owners()) parts.remote.last_workers().on_handed_over();
     // A watch would read again, and so take back each lease that the node releases.
     parts.watched.close();
     parts.watchers.close();

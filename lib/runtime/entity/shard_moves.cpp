@@ -438,7 +438,6 @@ void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why,
 void ShardMoves::expect_last_hooks() {
   for (EntityKind& kind : parts_.table.kinds())
     kind.owes_hooks = kind.behaviour.hooks || kind.worker_hooks;
-  hook_rounds_ = 0;
 }
 
 bool ShardMoves::owes_last_hooks() const {

@@ -259,13 +259,25 @@ TEST_F(SchedulingTest, TheLastWorkerFinishesWhatWaitedForItsSlots) {
   attach(1);
   for (int i = 0; i < 20; ++i) tell(std::to_string(i % 10), "owed");
   std::string leave;
-  wire::encode_offer(leave, {});
+  wire::encode_stop(leave, {.time = 60s});
   pass(node_, [&] { node_.plane->front().on_frame(kWorker, false, leave); });
   for (int i = 0; i < 20; ++i) {
     wait(1s);
     ASSERT_EQ(in_worker(), Names{"owed"}) << i;
     finish(1s);
   }
+}
+
+TEST_F(SchedulingTest, TheLastWorkerTriesItsBacklogAlthoughAnEarlierCallWasSlow) {
+  attach(1);
+  for (const char* payload : {"slow", "first", "second"}) tell("id", payload);
+  wait(40s);
+  finish(40s);
+  std::string leave;
+  wire::encode_stop(leave, {.time = 5s});
+  pass(node_, [&] { node_.plane->front().on_frame(kWorker, false, leave); });
+  finish(1ms);
+  EXPECT_EQ(in_worker(), Names{"second"});
 }
 
 TEST_F(SchedulingTest, AStoppingWorkerHostsAgainIfTheOtherNodesLoseTheirs) {
