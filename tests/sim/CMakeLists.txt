@@ -184,6 +184,10 @@ shardbus_seeds(taken_back_under_load --durable --sticky-workers --worker-slots
 shardbus_seeds(taken_back_before_join --sticky-workers --overload --versions
                --seed 277551092748 --seeds 1)
 
+# In this one their backlog has only asks from after the stop began.
+shardbus_seeds(taken_back_for_late_asks --sticky-workers --overload --versions
+               --seed 304345298111 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

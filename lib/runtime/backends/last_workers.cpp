@@ -130,7 +130,12 @@ bool LastWorkers::step(Stop stop) {
     refused_.clear();
     if (others_stay_) retire_all();
   }
-  return unhosted != nullptr || is_searching();
+  // Asks from after the stop began do not keep the shards by themselves.
+  const auto is_finishing = [](const auto& one) { return one.second.finishing; };
+  const bool goes_later = phase_ == Phase::taken_back ||
+                          (phase_ == Phase::serving && !only_here_.empty()) ||
+                          std::ranges::any_of(workers_.all(), is_finishing);
+  return unhosted != nullptr || is_searching() || (others_stay_ && goes_later);
 }
 
 }  // namespace shardbus::runtime
