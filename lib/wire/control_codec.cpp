@@ -493,7 +493,7 @@ Errc read(const Envelope& in, Digest& out) {
   if (in.body_items > kDigestItems + 1) read_repeats(from, out.repeats);
   if (in.body_items > kDigestItems + 2) read_busy(from, out.busy.emplace());
   if (in.body_items > kDigestItems + 3) {
-    out.stop = static_cast<StopStage>(std::min(from.uint(), std::uint64_t{4}));
+    out.stop = static_cast<StopStage>(std::min(from.uint(), std::uint64_t{3}));
     if (out.busy == BusyReport{}) out.busy.reset();  // it only filled the position
   }
   return from.error();

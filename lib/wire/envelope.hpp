@@ -40,6 +40,8 @@ enum class Kind : std::uint8_t {
   fin = 24,
   fin_ack = 25,
   done = 26,
+  work_probe = 27,
+  work_report = 28,
   // routing
   moved = 30,
   table = 31,

@@ -132,6 +132,10 @@ std::string envelope_text(const wire::Envelope& envelope) {
       return "fin_ack";
     case wire::Kind::done:
       return "done";
+    case wire::Kind::work_probe:
+      return "work_probe";
+    case wire::Kind::work_report:
+      return "work_report";
     case wire::Kind::abort:
       return "abort";
     case wire::Kind::ping:

@@ -7,6 +7,7 @@
 #include "wire/lifecycle_codec.hpp"
 #include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"
+#include "wire/work_probe_codec.hpp"
 
 namespace shardbus::test {
 namespace {
@@ -124,6 +125,10 @@ Errc recode_body(const Envelope& in, std::string& out) {
     case Kind::who:
       wire::encode_empty(out, in.kind);
       return Errc::ok;
+    case Kind::work_probe:
+      return through<WorkProbe>(in, out);
+    case Kind::work_report:
+      return through<WorkReport>(in, out);
     case Kind::credit:
       return through<wire::Credit>(in, out);
     case Kind::link:

@@ -9,6 +9,7 @@
 #include "wire/lifecycle_codec.hpp"
 #include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"
+#include "wire/work_probe_codec.hpp"
 
 namespace shardbus::test {
 

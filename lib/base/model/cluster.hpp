@@ -157,10 +157,9 @@ struct TableVersion {
 // What a leaving node still needs from the cluster. The numbers are wire format.
 enum class StopStage : std::uint8_t {
   none = 0,
-  closing = 1,    // its membership, because calls still pass through it
-  working = 2,    // also the shards that no other node can take
-  standby = 3,    // those shards only while another node is working, because it may call them
-  hooks_due = 4,  // as `working`, but it runs its last hooks only once no other node is working
+  closing = 1,  // its membership, because calls still pass through it
+  working = 2,  // also the shards that no other node can take
+  standby = 3,  // those shards only while another node is working, because it may call them
 };
 
 // All that a node claims, published every 200 ms and at once on a change (NODES.md "Digest").

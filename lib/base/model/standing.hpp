@@ -11,7 +11,6 @@ struct Standing {
   bool left = false;         // it is no member, so it learns of no more tables or deaths
   bool expelled = false;     // it has left because others removed it as failed
   bool all_leave = false;    // every living member has declared that
-  bool others_work = false;  // one of them declares StopStage::working
   [[nodiscard]] bool gets_owners() const { return others_stay && !left; }
   friend bool operator==(const Standing&, const Standing&) = default;
 };

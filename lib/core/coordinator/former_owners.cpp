@@ -3,13 +3,6 @@
 #include <algorithm>
 
 namespace shardbus::coordinator {
-namespace {
-
-bool has_work_left(StopStage stage) {
-  return stage == StopStage::working || stage == StopStage::hooks_due;
-}
-
-}  // namespace
 
 // Nobody hosts the type: what its owners cannot run is owned by nobody, after a while. A living
 // owner that merely cannot be heard keeps its shards. They may come to a node again when that owner
@@ -21,7 +14,9 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
                                      [](const Peer& peer) { return peer.dead || peer.heard; });
   if (!all_heard) return;
   expect_workers(now, type);
-  const Time standby_until = standby_end(now);
+  const bool any_works = std::ranges::any_of(members_.peers(), [](const Peer& peer) {
+    return !peer.dead && peer.reachable && peer.stop == StopStage::working;
+  });
   for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
     Shard& shard = type.shards[i];
     if (snapshot.fixed[i] || shard.entry.owner == kNoNode) continue;
@@ -29,12 +24,12 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     const bool joining = owner != nullptr && !owner->dead && owner->state == MemberState::joining;
     const StopStage stop = owner == nullptr || owner->dead ? StopStage::none : owner->stop;
     // All its types stay, because a handler may call any of them.
-    if (joining || has_work_left(stop)) continue;
+    if (joining || stop == StopStage::working || (stop == StopStage::standby && any_works))
+      continue;
     const bool hosts = owner != nullptr && find_hosted(owner->hosts, name) != nullptr;
     Time end = type.unhosted_since +
                (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));
     if (owner != nullptr && !owner->dead && !owner->leaving) end = std::max(end, type.worker_due);
-    if (stop == StopStage::standby) end = std::max(end, standby_until);
     if (now < end) {
       tenure_.wake_at(end);
       continue;
@@ -44,19 +39,6 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     book_.set_entry(ShardName{name, ShardId{i}}, shard,
                     TableEntry{kNoNode, tenure_.next_generation()}, Cause::unhosted);
   }
-}
-
-// Work may be on its way from one leaving node to another, so all of them have to rest for a while.
-Time FormerOwners::standby_end(Time now) {
-  std::size_t leaving = 0, working = 0;
-  for (const Peer& peer : members_.peers()) {
-    if (peer.dead || !peer.reachable || !peer.leaving) continue;
-    ++leaving;
-    if (has_work_left(peer.stop)) ++working;
-  }
-  idle_since_ = working > 0 ? kNever : std::min(idle_since_, now);
-  if (working > 0) return kNever;
-  return leaving > 1 ? idle_since_ + tenure_.config.unhosted_patience : Time{};
 }
 
 // A leaving node sends its workers to the others when it has no more turns for them.

@@ -26,7 +26,6 @@ class FormerOwners {
 
  private:
   void expect_workers(Time now, Type& type) const;
-  Time standby_end(Time now);
   [[nodiscard]] Duration patience_with(NodeKey owner) const;
 
   Tenure& tenure_;
@@ -34,7 +33,6 @@ class FormerOwners {
   ShardBook& book_;
   KeySet former_;
   Time ask_former_at_{};
-  Time idle_since_ = kNever;  // since when none of the leaving nodes has been working
 };
 
 }  // namespace shardbus::coordinator

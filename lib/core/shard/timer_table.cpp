@@ -76,6 +76,13 @@ bool TimerTable::is_fired(std::uint64_t serial) const {
   return order_.contains({kNever, serial});
 }
 
+void TimerTable::postpone(std::uint64_t serial, Time due) {
+  auto node = order_.extract({kNever, serial});
+  if (node.empty()) return;
+  node.key().first = node.mapped()->second.due = due;
+  order_.insert(std::move(node));
+}
+
 void TimerTable::consume(std::uint64_t serial, Time now) {
   auto node = order_.extract({kNever, serial});
   if (node.empty()) return;

@@ -40,6 +40,8 @@ class TimerTable {
   std::optional<Tick> fire(Time now);
   // False once the timer was cancelled or replaced.
   [[nodiscard]] bool is_fired(std::uint64_t serial) const;
+  // Arms a fired timer again, whose tick was not queued.
+  void postpone(std::uint64_t serial, Time due);
   // The tick's handler starts: ends a one-shot timer and rearms a periodic one.
   void consume(std::uint64_t serial, Time now);
 

@@ -78,10 +78,6 @@ void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
   const TypeInfo& type = *turn->shard->kind.info;
   if (type.releases->has_gaps() || has_adaptable_payload(*turn)) [[unlikely]]
     narrow_payloads(*turn, worker->profiles[type.index].release);
-  const Letter* const first = turn->letters.front();
-  if (first != nullptr && !first->traits.outbox &&
-      (first->traits.chained || (first->message().flags & wire::kFlagFromEntity) != 0))
-    worker->called_by_entity = context_.now;
   Suspects::on_started(*worker, *turn);
   by_turn_.start(*worker, turn);
 }

@@ -18,7 +18,7 @@ namespace shardbus::runtime {
 class RemoteBackend final : public Backend {
  public:
   RemoteBackend(DataContext& context, Catalog& catalog, Sessions& sessions, EntityRuntime& entities,
-                ReleaseNeeds& needs, ReleaseWaits& waits)
+                ReleaseNeeds& needs, ReleaseWaits& waits, WorkProbes& probes)
       : context_(context),
         catalog_(catalog),
         sessions_(sessions),
@@ -26,7 +26,8 @@ class RemoteBackend final : public Backend {
         workers_(context, catalog, sessions, entities),
         by_turn_(context, sessions, entities, workers_),
         by_shard_(context, sessions, entities, workers_),
-        router_(context, entities, workers_, needs, waits) {}
+        router_(context, entities, workers_, needs, waits),
+        stopping_(context, catalog, entities, workers_, probes) {}
 
   Pause check(EntityShard& shard) override;
   bool may_batch(const EntityShard& shard, std::size_t bytes) override {
@@ -97,7 +98,7 @@ class RemoteBackend final : public Backend {
   WorkerRouter router_;
   WorkerBalancer balancer_{context_, catalog_, entities_.table, workers_};
   LastWorkers last_workers_{context_, catalog_, entities_, workers_};
-  StoppingWorkers stopping_{context_, catalog_, entities_, workers_};
+  StoppingWorkers stopping_;
   Suspects suspects_{entities_};
   Worker* routed_ = nullptr;  // by the last `route`, which a turn with messages directly follows
 };

@@ -11,13 +11,12 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
   if (std::exchange(worker.stops, true)) return;
   // A worker without slots has been sent its messages already.
   if (drained || !worker.pools.front()->slots.bounded()) return workers_.retire(worker);
-  Stop& own = stops_[worker.session] = {kNever, context_.recent(), context_.config.handoff_timeout};
-  own.began = own.queued_until;
+  Stop& own = stops_[worker.session] = {context_.recent()};
   if (!stop.unbounded) {
-    const Duration time = stop.time ? *stop.time : context_.config.handoff_timeout;
+    const Duration timeout = context_.config.handoff_timeout;
+    const Duration time = stop.time ? *stop.time : timeout;
     own.finish_by = context_.now + time - DrainDeadlines::reserve_of(time);
-    own.deactivates_idle_at = context_.now + time / 4;
-    own.patience = std::min(own.patience, time / 4);
+    own.deactivates_idle_at = context_.now + std::min(timeout, time / 4);
   }
   if (!review(worker, own)) stops_.erase(worker.session);
 }
@@ -43,7 +42,7 @@ void StoppingWorkers::deactivate_idle(const Worker& worker) {
 }
 
 void StoppingWorkers::tick() {
-  constexpr Duration kReviewEvery = milliseconds(10), kPerWork = std::chrono::microseconds(2);
+  constexpr Duration kReviewEvery = milliseconds(4), kPerWork = std::chrono::microseconds(2);
   if (context_.now < next_deadline()) return;
   const auto scanned = static_cast<std::int64_t>(entities_.table.works().size() * stops_.size());
   next_review_ = context_.now + kReviewEvery + kPerWork * scanned;
@@ -53,98 +52,117 @@ void StoppingWorkers::tick() {
   }
 }
 
-StoppingWorkers::Backlog StoppingWorkers::survey(const Worker& worker, const Stop& stop) {
-  std::map<std::uint32_t, bool> moves;  // by the types that have no other host on this node
+bool StoppingWorkers::has_work_for_hooks() const {
+  return std::ranges::any_of(stops_, [this](const auto& one) {
+    const Worker* const worker = workers_.find(one.first);
+    if (worker == nullptr || worker->last_of.empty()) return false;
+    return worker->activations > 0 || backlog_of(*worker, one.second).entity_tells;
+  });
+}
+
+// Gossip may be late, and lists workers that are finishing, so a member has to confirm its host.
+void StoppingWorkers::find_last_types(Worker& worker, Stop& stop) {
+  using Scope = WorkProbe::Scope;
+  WorkProbe question;
+  worker.last_of.clear();
   for (const auto& [index, offer] : worker.offers) {
     const TypeInfo& type = catalog_.at(index);
-    const auto stays = [](const Worker* one) { return !one->stops; };
-    if (!type.local && std::ranges::none_of(workers_.hosts_of(type), stays))
-      moves[index] = !stop.hosts_again && catalog_.hosted_elsewhere(type.name);
+    question.types.push_back(type.name);
+    if (workers_.has_staying_host(type)) continue;
+    std::optional<bool> stays = catalog_.hosted_elsewhere(type.name);
+    if (*stays && (stop.hosts_again || probes_.reaches_all()))
+      stays = stop.detector->has_staying_host(type.name);
+    if (stays.value_or(false)) continue;
+    worker.last_of.insert(index);
+    if (!stays) continue;
+    const bool called = entities_.table.kind(type).is_called_by_entities();
+    question.scope = std::max(question.scope, called ? Scope::all_hosts : Scope::stopping_hosts);
   }
+  stop.detector->ask(std::move(question));
+}
+
+StoppingWorkers::Backlog StoppingWorkers::backlog_of(const Worker& worker, const Stop& stop) const {
   Backlog backlog;
-  if (moves.empty()) return backlog;
-  const auto is_its_shard = [&moves](const EntityShard* shard) {
-    return moves.contains(shard->kind.info->index);
-  };
-  const bool is_last = std::ranges::any_of(moves, [](const auto& type) { return !type.second; });
-  if (workers_.node_leaves() && std::ranges::any_of(entities_.table.shards(), is_its_shard)) {
-    backlog.upstream = last_nodes_;
-    backlog.moving = !is_last;
-  }
-  const bool is_called = is_last && context_.now - worker.called_by_entity < stop.patience;
   for (const std::unique_ptr<Work>& work : entities_.table.works()) {
-    if (work->cell == nullptr) continue;
-    const auto type = moves.find(work->shard->kind.info->index);
+    if (work->cell == nullptr || work->mailbox.empty()) continue;
+    const EntityKind& kind = work->shard->kind;
     const bool lacks_release = work->lacks_host() && work->shard->pause != Pause::no_host;
-    if (lacks_release) continue;
-    if (type == moves.end()) {
-      if (!is_called || backlog.upstream || work->lacks_host()) continue;
-      const Awaited awaited = awaited_in(*work, context_.now, stop.queued_until);
-      backlog.upstream = awaited.queued || awaited.running;
-    } else if (type->second) {
-      backlog.moving = backlog.moving || awaited_in(*work, context_.now, stop.queued_until).queued;
-    } else {
-      survey(worker, stop, *work, backlog);
+    if (lacks_release || !worker.offers.contains(kind.info->index) ||
+        workers_.has_staying_host(*kind.info))
+      continue;
+    backlog.accepted = backlog.accepted || awaited_in(*work, context_.now, stop.began).queued;
+    if (!worker.last_of.contains(kind.info->index)) continue;
+    const bool outlives_it = kind.durable != nullptr && !workers_.node_leaves();
+    for (const Letter& letter : work->mailbox) {
+      if (!is_from_handler(letter)) continue;
+      backlog.entity_asks |= letter.kept.asker() != kNoNode;
+      backlog.entity_tells |= letter.kept.asker() == kNoNode && !outlives_it;
     }
   }
   return backlog;
 }
 
-void StoppingWorkers::survey(const Worker& worker, const Stop& stop, Work& work,
-                             Backlog& backlog) const {
-  const Awaited awaited = awaited_in(work, context_.now, stop.queued_until);
-  if (!work.turns.empty()) {
-    const Turn& turn = *work.turns.front();
-    const Duration usual =
-        turn.letters.empty() ? Duration{} : turn.letters.front()->method().elapsed.mean();
-    if (context_.now - turn.since > stop.patience + 2 * usual) {
-      backlog.blocked |= awaited.queued;
-      return;
-    }
-  } else if (!work.mailbox.empty() && !has_time_for(worker, *work.mailbox.front())) {
-    backlog.too_slow |= awaited.queued;
-    return;
+bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
+  constexpr int kHookRoundsMax = 8;  // hooks may call each other without end
+  core::TerminationDetector& detector = *stop.detector;
+  if (!stop.closing) {
+    if (last_nodes_ || !detector.settled()) return true;
+    stop.closing = true;
+    if (worker.activations > 0) detector.restart();
+    return false;
   }
-  backlog.queued |= awaited.queued;
-  backlog.running |= awaited.running;
-  backlog.later_tells = backlog.later_tells || has_tells(work);
+  if (worker.activations > 0) return false;
+  const Backlog backlog = backlog_of(worker, stop);
+  if (!backlog.entity_tells && !(backlog.entity_asks && detector.hooks_due())) return false;
+  if (++stop.hook_rounds == kHookRoundsMax) {
+    stop.finish_by = context_.now;
+    return false;
+  }
+  stop.closing = false;
+  detector.restart();
+  return true;
+}
+
+void StoppingWorkers::serve(Worker& worker, Stop& stop) {
+  if (context_.now >= stop.deactivates_idle_at) {
+    stop.deactivates_idle_at = kNever;
+    deactivate_idle(worker);
+  }
+  if (!worker.leaving) return;
+  stop.hosts_again = true;
+  for (const auto& [index, offer] : worker.offers) workers_.host(worker, catalog_.at(index), offer);
+  catalog_.announce();
 }
 
 bool StoppingWorkers::review(Worker& worker, Stop& stop) {
-  constexpr int kRoundsMax = 8;  // handlers and producers may tell without end
   const Time now = context_.now;
-  const bool was_finishing = std::exchange(worker.finishing, false);
-  worker.awaited = false;
+  const Duration timeout = context_.config.handoff_timeout;
   if (!worker.stops) {  // it has offered its types again
+    worker.finishing = worker.awaited = false;
+    worker.last_of.clear();
     for (const auto& [key, shard] : worker.shards) entities_.reschedule(*shard);
     return false;
   }
   stop.finish_by = std::min(stop.finish_by, entities_.deadlines.patient_until());
-  const Backlog backlog = survey(worker, stop);
-  bool busy = backlog.queued || backlog.upstream || (backlog.running && !worker.leaving);
-  if (!busy && was_finishing && backlog.later_tells && stop.rounds++ < kRoundsMax) {
-    stop.queued_until = context_.recent();
-    busy = true;
-  }
-  const bool has_time = now < stop.finish_by;
-  if (busy && has_time) {
-    worker.finishing = worker.awaited = true;
-    if (now >= stop.deactivates_idle_at) {
-      stop.deactivates_idle_at = kNever;
-      deactivate_idle(worker);
-    }
-    if (!worker.leaving) return true;
-    stop.hosts_again = true;
-    for (const auto& [index, offer] : worker.offers)
-      workers_.host(worker, catalog_.at(index), offer);
-    catalog_.announce();
+  // Without a deadline, an endless chain of tells would keep it for ever.
+  if (stop.finish_by == kNever && stop.detector->follows_chains()) stop.finish_by = now + timeout;
+  const std::set<std::uint32_t> was_last_of = worker.last_of;
+  find_last_types(worker, stop);
+  probes_.poll(stop.detector);
+  const bool is_last = !worker.last_of.empty(), has_time = now < stop.finish_by;
+  worker.finishing = worker.awaited = is_last && has_time && must_serve(worker, stop);
+  if (worker.finishing) {
+    serve(worker, stop);
     return true;
   }
-  const bool may_move = !worker.leaving || worker.activations > 0 ||
-                        now < worker.retired + context_.config.handoff_timeout;
-  worker.awaited = has_time && (backlog.blocked || (backlog.moving && may_move));
-  worker.out_of_time = !has_time || backlog.too_slow;
-  if (!worker.leaving) workers_.retire(worker);
+  // The host that its backlog is moving to may yet stop.
+  const bool may_move = !worker.leaving || worker.activations > 0 || now < worker.retired + timeout;
+  const Backlog backlog = backlog_of(worker, stop);
+  worker.out_of_time = !has_time || backlog.accepted;
+  worker.awaited = has_time && (is_last ? !stop.detector->finished()
+                                        : worker.activations > 0 || (may_move && backlog.accepted));
+  if (!worker.awaited) worker.last_of.clear();
+  if (!worker.leaving || worker.last_of != was_last_of || !worker.awaited) workers_.retire(worker);
   return worker.awaited;
 }
 

@@ -4,23 +4,30 @@
 #include <map>
 
 #include "runtime/backends/worker_directory.hpp"
+#include "runtime/net/work_probes.hpp"
 #include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 
-// Such a worker stays an ordinary host until that backlog is done, or its deadline is near. One
-// whose backlog is to move to another node gets its GOODBYE only when it has, because the workers
-// there may be stopping too.
+// Such a worker stays an ordinary host until each of its types has a host that stays, the cluster
+// has no more work for it, or its deadline is near. It asks the members for those hosts after it
+// has begun to stop, so two workers never rely on each other.
 class StoppingWorkers {
  public:
   StoppingWorkers(DataContext& context, Catalog& catalog, EntityRuntime& entities,
-                  WorkerDirectory& workers)
-      : context_(context), catalog_(catalog), entities_(entities), workers_(workers) {}
+                  WorkerDirectory& workers, WorkProbes& probes)
+      : context_(context),
+        catalog_(catalog),
+        entities_(entities),
+        workers_(workers),
+        probes_(probes) {}
 
   // `drained`: its session takes no more turns.
   void on_stop(Worker& worker, const wire::WorkerStop& stop, bool drained);
   // Whether a worker that is finishing can expect to end this call in time.
   [[nodiscard]] bool has_time_for(const Worker& worker, Letter& letter) const;
+  // Whether a last worker has entities to deactivate, or has yet to handle what hooks have sent.
+  [[nodiscard]] bool has_work_for_hooks() const;
   // All nodes leave, so no shard can move, and any of them may need the workers until the end.
   void set_last_nodes(bool last) { last_nodes_ = last; }
   void tick();
@@ -30,23 +37,22 @@ class StoppingWorkers {
 
  private:
   struct Stop {
-    Time finish_by;
-    Time queued_until;  // later messages are not part of this round's backlog
-    Duration patience;  // with a handler that takes longer than usual
-    Time began{}, deactivates_idle_at = kNever;
-    int rounds = 1;
-    bool hosts_again = false;  // the hosts on other nodes may be workers in the same position
+    Time began{}, finish_by = kNever, deactivates_idle_at = kNever;
+    WorkProbes::Detector detector = std::make_shared<core::TerminationDetector>();
+    int hook_rounds = 0;
+    bool closing = false;      // its work has settled, and its hooks are running or have run
+    bool hosts_again = false;  // the hosts that it had relied on are stopping too
   };
+  // What waits in the mailboxes of a worker's types.
   struct Backlog {
-    bool queued = false, running = false, later_tells = false;
-    bool upstream = false;  // the handlers of other hosts may still call it
-    bool moving = false;    // it waits for its handoff to another node
-    bool blocked = false;   // it waits behind a handler that may never end
-    bool too_slow = false;  // see has_time_for
+    bool accepted = false;  // before the stop began
+    bool entity_tells = false, entity_asks = false;
   };
 
-  Backlog survey(const Worker& worker, const Stop& stop);
-  void survey(const Worker& worker, const Stop& stop, Work& work, Backlog& backlog) const;
+  void find_last_types(Worker& worker, Stop& stop);
+  [[nodiscard]] Backlog backlog_of(const Worker& worker, const Stop& stop) const;
+  bool must_serve(const Worker& worker, Stop& stop);
+  void serve(Worker& worker, Stop& stop);
   void deactivate_idle(const Worker& worker);
   // Returns whether the worker is still needed.
   bool review(Worker& worker, Stop& stop);
@@ -55,6 +61,7 @@ class StoppingWorkers {
   Catalog& catalog_;
   EntityRuntime& entities_;
   WorkerDirectory& workers_;
+  WorkProbes& probes_;
   std::map<std::uint64_t, Stop> stops_;  // by session
   Time next_review_{};
   bool last_nodes_ = false;

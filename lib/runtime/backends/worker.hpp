@@ -69,8 +69,7 @@ struct Worker {
   std::string label;
   WorkerProcess process;
   Time attached{};
-  Time retired{};           // while it is leaving
-  Time called_by_entity{};  // the last time
+  Time retired{};  // while it is leaving
   bool lifecycle = false;
   bool transfer = false;
   bool takes_drops = false;
@@ -92,7 +91,9 @@ struct Worker {
   WorkerDrops drops;
   std::vector<std::uint64_t> unmoved;  // activations that its leave has yet to visit, oldest last
   std::map<std::string, Behaviour> behaviours;
-  std::set<std::uint32_t> types;               // by TypeInfo::index
+  std::set<std::uint32_t> types;  // by TypeInfo::index
+  std::set<std::uint32_t>
+      last_of;  // likewise; while it is awaited, those without a host that stays
   std::map<std::uint32_t, Profile> profiles;   // likewise, of every type that it has hosted
   std::map<std::uint32_t, HostedType> offers;  // likewise
   std::map<std::uint32_t, release::DescriptionPtr> descriptions;  // likewise; may be null

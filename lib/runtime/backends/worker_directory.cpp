@@ -168,6 +168,8 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
     std::erase(hosts_[index], &worker);
     count_workers(index);
     if (!finished && !node_leaves_ && !type.owned_elsewhere) continue;
+    const auto may_return = [index](const auto& one) { return one.second.last_of.contains(index); };
+    if (std::ranges::any_of(workers_, may_return)) continue;
     const bool waits = hosts_[index].empty() && has_foreign_tells(type);
     type.attached = !hosts_[index].empty() || (waits && lacks_other_hosts(type));
     if (waits) awaiting_.insert(index);
@@ -226,7 +228,7 @@ void WorkerDirectory::begin_leave() {
 
 void WorkerDirectory::retire(Worker& worker) {
   if (!std::exchange(worker.leaving, true)) worker.retired = context_.now;
-  withdraw_types(worker, worker.activations == 0);
+  withdraw_types(worker, worker.activations == 0 && worker.last_of.empty());
   evacuate(worker);
 }
 
@@ -309,6 +311,7 @@ void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
 
 void WorkerDirectory::remove(Worker& worker) {
   worker.leaving = false;
+  worker.last_of.clear();
   withdraw_types(worker, true);
   for (const auto& [key, shard] : std::map(worker.shards)) {
     unassign(*shard);
@@ -335,6 +338,10 @@ Worker* WorkerDirectory::find(std::uint64_t session) {
 
 std::vector<Worker*> WorkerDirectory::hosts_of(const TypeInfo& type) {
   return hosts_[type.index];
+}
+
+bool WorkerDirectory::has_staying_host(const TypeInfo& type) {
+  return type.local || !std::ranges::all_of(hosts_[type.index], &Worker::stops);
 }
 
 Worker* WorkerDirectory::assigned(const EntityShard& shard) const {

@@ -39,6 +39,10 @@ class WorkerDirectory {
   [[nodiscard]] WorkerActivations& activations() { return activations_; }
   [[nodiscard]] bool node_leaves() const { return node_leaves_; }
   [[nodiscard]] std::vector<Worker*> hosts_of(const TypeInfo& type);
+  // Whether this process runs the type, or a worker that has not asked to stop.
+  [[nodiscard]] bool has_staying_host(const TypeInfo& type);
+  // Whether there are other nodes, and none of them can run the type, even if it announces it.
+  [[nodiscard]] bool lacks_other_hosts(const TypeInfo& type) const;
 
   [[nodiscard]] Worker* assigned(const EntityShard& shard) const;
   // Assigns the least loaded host if the shard has none. Null: there is no host.
@@ -72,7 +76,6 @@ class WorkerDirectory {
  private:
   void move_some(Worker& worker);
   bool has_foreign_tells(const TypeInfo& type);
-  [[nodiscard]] bool lacks_other_hosts(const TypeInfo& type) const;
   void withdraw_types(Worker& worker, bool finished);
   void configure(const TypeInfo& type);
   void count_workers(std::uint32_t type);

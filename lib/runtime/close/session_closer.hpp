@@ -11,12 +11,13 @@ namespace shardbus::runtime {
 // behind its last reply.
 class SessionCloser {
  public:
-  SessionCloser(DataContext& context, const RoutingParts& parts, Router& router, WatchHub& watchers)
+  SessionCloser(DataContext& context, const RoutingParts& parts, DeliveryBarrier& barrier,
+                WatchHub& watchers)
       : context_(context),
         sessions_(parts.sessions),
         held_(parts.held),
         watchers_(watchers),
-        barrier_(context, parts, router) {}
+        barrier_(barrier) {}
 
   // Sends DRAIN to those sessions, and has new ones of their kind rejected. The scope only grows.
   void drain(DrainScope scope, const Standing& standing);
@@ -35,7 +36,7 @@ class SessionCloser {
   Sessions& sessions_;
   const HeldQueues& held_;
   WatchHub& watchers_;
-  DeliveryBarrier barrier_;
+  DeliveryBarrier& barrier_;
   std::uint64_t put_backs_ = 0;  // as last seen
   bool put_off_ = false;         // a session within the scope has had no DRAIN yet
 };

@@ -30,12 +30,11 @@ void Departure::request(StopStage stage) {
 Standing Departure::standing() const {
   const MemberSet& set = roster_.set();
   const Member* const self = find_member(set, context_.self);
-  bool all_leave = self != nullptr, others_work = false;
+  bool all_leave = self != nullptr;
   for (const Member& member : set.members) {
     if (&member == self || contains(liveness_.dead(), member.node.key)) continue;
     const Digest* const heard = directory_.digest_of(member.node.key);
     all_leave &= heard != nullptr && heard->leaving;
-    others_work |= heard != nullptr && heard->stop == StopStage::working;
   }
   return {.leaving = true,
           .others_stay = !liveness_.staying().empty(),
@@ -43,8 +42,7 @@ Standing Departure::standing() const {
           .handed_over = self != nullptr && self->state == MemberState::exiting,
           .expelled = outbox_.stopped() && self == nullptr && !set.members.empty() &&
                       std::ranges::count(set.left, context_.self) == 0,
-          .all_leave = all_leave,
-          .others_work = others_work};
+          .all_leave = all_leave};
 }
 
 std::vector<RegionAnswer> Departure::take_progress() {

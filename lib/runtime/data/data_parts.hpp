@@ -10,6 +10,7 @@
 #include "runtime/data/queue_host.hpp"
 #include "runtime/data/storage.hpp"
 #include "runtime/data/view_backfill.hpp"
+#include "runtime/data/work_survey.hpp"
 #include "runtime/watch/watched_entities.hpp"
 
 namespace shardbus::runtime {
@@ -26,7 +27,9 @@ struct DataParts {
   ReleaseNeeds needs{context, catalog};
   ReleaseWaits waits{context, catalog, entities};
   LocalBackend local{context, entities, needs, waits, executor};
-  RemoteBackend remote{context, catalog, sessions, entities, needs, waits};
+  WorkProbes probes{context, links,
+                    [this](const WorkProbe& probe) { return survey_work(*this, probe); }};
+  RemoteBackend remote{context, catalog, sessions, entities, needs, waits, probes};
   ShardTable shards{context, catalog, links};
   HeldQueues held{context, shards, asks};
   Regions regions{context, links, asks, shards, held, entities};
@@ -40,10 +43,11 @@ struct DataParts {
   WatchedEntities watched{context, routing, router};
   WatchHub watchers{context, routing, router};
   FrontDoor front{context, catalog, routing, router, remote, watchers};
-  SessionCloser session_closer{context, routing, router, watchers};
+  DeliveryBarrier barrier{context, routing, router};
+  SessionCloser session_closer{context, routing, barrier, watchers};
   TimedSessionClose older_sessions{context, sessions};
   PeerCloser peer_closer{context, links, topology};
-  PeerDoor peers{context, routing, router, topology, peer_closer};
+  PeerDoor peers{context, routing, router, topology, peer_closer, probes};
   PartitionCommands partition_commands{
       context, {shards, router, partition_routes, partition_owner, remote.workers()}};
   QueueHost queues{context, catalog, links, router, entities};
@@ -53,6 +57,7 @@ struct DataParts {
   std::unique_ptr<Storage> storage{};  // null without a store
   Time born{};
   Standing standing{};
+  bool finishing_work = false;  // it leaves, and still has messages or input of its own
   bool left = false, abandoned = false;
 };
 

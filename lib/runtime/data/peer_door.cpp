@@ -200,6 +200,8 @@ void PeerDoor::review_all() {
 void PeerDoor::on_node_envelope(NodeKey from, const wire::Envelope& envelope) {
   if (envelope.kind == wire::Kind::drain) return closer_.on_drain(from);
   if (envelope.kind == wire::Kind::fin) return closer_.on_fin(from);
+  if (envelope.kind == wire::Kind::work_probe || envelope.kind == wire::Kind::work_report)
+    return probes_.on_envelope(from, envelope);
   if (wire::is_stream(envelope.kind)) return regions_.on_stream_envelope(from, envelope);
   if (envelope.kind == wire::Kind::state_part || envelope.kind == wire::Kind::state_ack) {
     return regions_.on_transfer_envelope(from, envelope);

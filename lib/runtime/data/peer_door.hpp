@@ -13,6 +13,7 @@
 
 #include "core/delivery/credit.hpp"
 #include "runtime/close/peer_closer.hpp"
+#include "runtime/net/work_probes.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {
@@ -22,7 +23,7 @@ class PeerDoor {
   static constexpr std::size_t kSessionsMax = 1024;
 
   PeerDoor(DataContext& context, const RoutingParts& parts, Router& router, Topology& topology,
-           PeerCloser& closer)
+           PeerCloser& closer, WorkProbes& probes)
       : context_(context),
         links_(parts.links),
         clients_(parts.sessions),
@@ -31,7 +32,8 @@ class PeerDoor {
         gauge_(parts.gauge),
         router_(router),
         topology_(topology),
-        closer_(closer) {}
+        closer_(closer),
+        probes_(probes) {}
 
   void on_frame(std::uint32_t connection, std::string_view frame);
   // Ends the sessions of a dead node: nothing that it still sends counts.
@@ -86,6 +88,7 @@ class PeerDoor {
   Router& router_;
   Topology& topology_;
   PeerCloser& closer_;
+  WorkProbes& probes_;
   std::unordered_map<std::uint32_t, Session> sessions_;  // by connection; never iterated
   std::map<NodeKey, std::uint32_t> connections_;
   std::set<std::uint32_t> pressed_;  // connections, which may have ended

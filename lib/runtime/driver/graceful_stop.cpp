@@ -42,6 +42,24 @@ bool buffers_messages(DataParts& parts) {
          });
 }
 
+// Whose work may reach the shards that would end with this node; `none` if it has no such shard.
+WorkProbe::Scope scope_of_last_shards(DataParts& parts) {
+  using Scope = WorkProbe::Scope;
+  // Shards that are still here by then may have no node that can take them after all.
+  Scope scope = parts.standing.all_leave || parts.entities.deadlines.forced()
+                    ? Scope::stopping_hosts
+                    : Scope::none;
+  for (const Type& type : parts.shards.types()) {
+    if (parts.catalog.hosted_elsewhere(type.name) ||
+        std::ranges::none_of(type.shards, [](const Shard& shard) { return shard.region.owns(); }))
+      continue;
+    if (parts.entities.table.kind(*type.info).is_called_by_entities() && type.info->hosted())
+      return Scope::all_hosts;
+    scope = Scope::stopping_hosts;
+  }
+  return scope;
+}
+
 // A node that has left hears of no deaths, so its links are its only failure detector.
 void give_up_broken_links(DataParts& parts) {
   for (const NodeKey node : parts.links.members()) {
@@ -89,6 +107,10 @@ void GracefulStop::hand_over(DataPlane& plane) {
   DataParts& parts = plane.parts();
   if (parts.standing.alone) progress_.senders = std::max(progress_.senders, Senders::handlers);
   parts.remote.stopping().set_last_nodes(parts.standing.all_leave);
+  if (parts.standing.all_leave && !parts.standing.alone && !std::exchange(expects_hooks_, true)) {
+    parts.entities.moves.expect_last_hooks();
+    detector_->restart();
+  }
   const bool busy = has_input_ || plane.inspect().owes(asks_until_);
   const bool awaits_worker = parts.remote.last_workers().step(
       {.others_stay = parts.standing.others_stay, .has_input = has_input_});
@@ -108,22 +130,23 @@ void GracefulStop::hand_over(DataPlane& plane) {
     outbox_settled_ = parts.storage->settle_outbox() && uncommitted_changes(parts) == 0;
     working = !outbox_settled_;
   }
-  if (working || parts.standing.others_work) worked_at_ = parts.context.now;
+  parts.finishing_work = working;
   progress_.stage = working ? StopStage::working : stage_when_idle(plane);
 }
 
 // If the whole cluster stops, the hooks run while the entities that they call still have owners.
 StopStage GracefulStop::stage_when_idle(DataPlane& plane) {
-  constexpr Duration kRest = milliseconds(250);  // work may be on its way between two idle nodes
   DataParts& parts = plane.parts();
   ShardMoves& moves = parts.entities.moves;
-  if (parts.context.now >= parts.entities.deadlines.patient_until()) return StopStage::closing;
-  if (!parts.standing.all_leave || parts.standing.alone) return StopStage::standby;
-  if (!std::exchange(expects_hooks_, true)) moves.expect_last_hooks();
-  if (!moves.owes_last_hooks()) return StopStage::standby;
-  if (parts.context.now >= std::max(worked_at_, asks_until_) + kRest && !moves.any_draining())
-    moves.start_last_hooks();
-  return StopStage::hooks_due;
+  if (parts.standing.alone || parts.context.now >= parts.entities.deadlines.patient_until())
+    return StopStage::closing;
+  const WorkProbe::Scope scope = scope_of_last_shards(parts);
+  if (scope == WorkProbe::Scope::none) return StopStage::working;  // that holds up no move
+  detector_->ask({.scope = scope, .for_node = true});
+  if (!detector_->finished()) parts.probes.poll(detector_);
+  if (detector_->settled() && !moves.any_draining() && moves.start_last_hooks())
+    detector_->restart();
+  return detector_->finished() ? StopStage::standby : StopStage::working;
 }
 
 // Callbacks may ask again without end, so their asks count only until the handlers have ended.
@@ -168,6 +191,8 @@ std::string_view GracefulStop::close(DataPlane& plane) {
   // Its input may be for the shards of other nodes that are leaving.
   if (progress_.stage != StopStage::none)
     progress_.stage = has_input_ ? StopStage::working : StopStage::closing;
+  parts.finishing_work = has_input_;
+  if (!parts.standing.alone) parts.remote.stopping().set_last_nodes(false);
   if (!parts.left) {
     plane.front().say_goodbye();
     if (parts.standing.gets_owners()) parts.remote.last_workers().on_handed_over();

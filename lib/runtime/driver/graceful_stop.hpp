@@ -5,12 +5,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "base/model/cluster.hpp"
 #include "base/time.hpp"
+#include "core/delivery/termination_detector.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::runtime {
@@ -54,7 +56,8 @@ class GracefulStop {
   std::string_view waits_for_ = "the handoff of its shards";
   Time deadline_ = kNever;
   Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
-  Time worked_at_{};          // when any leaving node last did
+  std::shared_ptr<core::TerminationDetector> detector_ =
+      std::make_shared<core::TerminationDetector>();
   bool calls_ended_ = false, outbox_settled_ = false, expects_hooks_ = false;
   bool was_idle_ = false, has_input_ = false;
   std::optional<std::set<std::uint64_t>> own_asks_;  // the slots that the stop waits for

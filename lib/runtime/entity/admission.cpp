@@ -21,6 +21,11 @@ bool is_served(const EntityShard& shard, const wire::Message& ask) {
   return shard.pause == Pause::none && !wire::parse_headers(ask.headers).outbox;
 }
 
+void count_entity_tell(EntityKind& kind, const wire::Message& message) {
+  if ((message.flags & wire::kFlagFromEntity) != 0 && message.kind == wire::Kind::tell) [[unlikely]]
+    ++kind.entity_tells;
+}
+
 bool waits_for_reader(Work& work, const AskTable& asks) {
   const Letter* const first = work.mailbox.front();
   return first != nullptr && asks.is_behind(first->kept.asker(), first->client());
@@ -73,6 +78,7 @@ bool is_for_subscriptions(const TypeReleases& releases, std::string_view method)
                                                         const wire::Message& message,
                                                         Time deadline) {
   context_.count(Count::delivered);
+  count_entity_tell(shard.kind, message);
   traffic_.count(shard, message, deadline);
   if (tracer_.root_due()) [[unlikely]]
     return deliver_any(shard, sender, message, deadline, tracer_.starts_trace(message));
@@ -143,6 +149,7 @@ void Admission::deliver_moved(EntityShard& shard, const core::Parked& parked) {
   context_.count(Count::delivered);
   const Raised queue_only(context_.in_user_code);
   const wire::Message message = wire::own_envelope(parked.envelope).message;
+  count_entity_tell(shard.kind, message);
   const bool room = message.kind == wire::Kind::tell
                         ? keeps_tell(shard)
                         : fits(*shard.backlog, message, kWithReserve) || is_exempt(shard, message);
@@ -254,6 +261,7 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
     refuse(shard, message, Errc::invalid_argument, why);
     return false;
   }
+  shard.kind.was_awaited |= traits.chained;
   return !cycles_.take_probe(shard, message) &&
          (!traits.chained || cycles_.admit(shard, message, traits));
 }

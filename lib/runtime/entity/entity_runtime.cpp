@@ -44,6 +44,10 @@ void EntityRuntime::fire_timers() {
     const auto tick = activations.timers().fire(context.app_now());
     if (!tick) return;
     EntityShard& shard = table.shard(tick->shard);
+    if (context.now < shard.kind.timers_held_until) {
+      activations.timers().postpone(tick->serial, shard.kind.timers_held_until);
+      continue;
+    }
     admission.post(shard, {{}, tick->entity, tick->timer->method, tick->timer->payload},
                    tick->serial);
   }

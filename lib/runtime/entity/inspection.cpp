@@ -58,15 +58,16 @@ bool owes_messages(const EntityTable& table, Time began, Time now, bool left) {
   });
 }
 
-Awaited awaited_in(const Work& work, Time now, Time until) {
+Awaited awaited_in(const Work& work, Time now, Time until, bool with_client_asks) {
   const auto is_awaited = [&](const Letter& letter) {
-    return letter.queued <= until && !letter.expired(now) && is_sent_once(work, letter);
+    return letter.queued <= until && !letter.expired(now) && is_sent_once(work, letter) &&
+           (with_client_asks || letter.kept.asker() == kNoNode || is_from_handler(letter));
   };
   return {work.mailbox.find(is_awaited) != nullptr, runs_any(work, is_awaited)};
 }
 
-bool has_tells(const Work& work) {
-  return work.mailbox.find(is_plain_tell) != nullptr || runs_any(work, is_plain_tell);
+bool is_from_handler(const Letter& letter) {
+  return !letter.traits.outbox && (letter.message().flags & wire::kFlagFromEntity) != 0;
 }
 
 std::size_t queued_tells(const EntityShard& shard) {

@@ -29,8 +29,9 @@ bool owes_messages(const EntityTable& table, Time began, Time now, bool left);
 struct Awaited {
   bool queued = false, running = false;
 };
-Awaited awaited_in(const Work& work, Time now, Time until = kNever);
-bool has_tells(const Work& work);
+Awaited awaited_in(const Work& work, Time now, Time until = kNever, bool with_client_asks = true);
+// Whether an entity has sent it, and not through its outbox.
+bool is_from_handler(const Letter& letter);
 std::size_t queued_tells(const EntityShard& shard);
 struct EntityActivity {
   bool active = false;

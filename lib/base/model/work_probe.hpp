@@ -1,0 +1,39 @@
+// What a stopping host asks the members about the work that may still reach it (CLOSE.md).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace shardbus {
+
+// How far a member has come in a wave. The asker keeps it, so that the member needs no state.
+struct WaveProgress {
+  std::uint64_t cut = 0;      // microseconds on the member's clock; 0: it has not begun
+  std::uint64_t barrier = 0;  // the member's round of fences; 0: its messages are not handled yet
+};
+
+struct WorkProbe {
+  // Whose messages the wave waits for. The numbers are wire format.
+  enum class Scope : std::uint8_t { none = 0, stopping_hosts = 1, all_hosts = 2 };
+
+  std::uint64_t id = 0;
+  WaveProgress progress = {};
+  Scope scope = Scope::none;
+  bool for_node = false;  // otherwise it is for a worker
+  bool with_client_asks = false;
+  bool holds_timers = false;
+  std::vector<std::string> types = {};  // for which the asker seeks a host that stays
+};
+
+struct WorkReport {
+  std::uint64_t id = 0;
+  WaveProgress progress = {};
+  bool done = false;  // the messages before the cut are handled, and what they sent has arrived
+  std::uint64_t arrivals = 0;      // of all messages, since the member started
+  std::uint64_t entity_tells = 0;  // those among them that would end with a stopping host
+  bool hooks_due = false;
+  std::vector<std::string> staying = {};  // of the probe's types
+};
+
+}  // namespace shardbus

@@ -1,0 +1,72 @@
+#include "wire/work_probe_codec.hpp"
+
+#include "wire/fields.hpp"
+
+namespace shardbus::wire {
+namespace {
+
+constexpr std::uint32_t kWaveItems = 8;
+
+void write_type_names(Writer& to, const std::vector<std::string>& types) {
+  to.array(static_cast<std::uint32_t>(types.size()));
+  for (const std::string& type : types) to.str(type);
+}
+
+void read_type_names(Cursor& from, std::vector<std::string>& out) {
+  read_list(from, kTypesMax, out, [&from](std::string& type) { read_type(from, type); });
+}
+
+}  // namespace
+
+void encode(std::string& out, const WorkProbe& probe) {
+  Writer to(out);
+  to.envelope(Kind::work_probe, kWaveItems);
+  to.uint(probe.id);
+  to.uint(probe.progress.cut);
+  to.uint(probe.progress.barrier);
+  to.uint(static_cast<std::uint64_t>(probe.scope));
+  to.boolean(probe.for_node);
+  to.boolean(probe.with_client_asks);
+  to.boolean(probe.holds_timers);
+  write_type_names(to, probe.types);
+}
+
+Errc decode(const Envelope& in, WorkProbe& out) {
+  using Scope = WorkProbe::Scope;
+  Cursor from = body_of(in, kWaveItems);
+  out.id = from.uint();
+  out.progress = {from.uint(), from.uint()};
+  out.scope = static_cast<Scope>(from.uint(static_cast<std::uint64_t>(Scope::all_hosts)));
+  out.for_node = from.boolean();
+  out.with_client_asks = from.boolean();
+  out.holds_timers = from.boolean();
+  read_type_names(from, out.types);
+  return from.error();
+}
+
+void encode(std::string& out, const WorkReport& report) {
+  Writer to(out);
+  to.envelope(Kind::work_report, kWaveItems);
+  to.uint(report.id);
+  to.uint(report.progress.cut);
+  to.uint(report.progress.barrier);
+  to.boolean(report.done);
+  to.uint(report.arrivals);
+  to.uint(report.entity_tells);
+  to.boolean(report.hooks_due);
+  write_type_names(to, report.staying);
+}
+
+Errc decode(const Envelope& in, WorkReport& out) {
+  Cursor from = body_of(in, kWaveItems);
+  out.id = from.uint();
+  out.progress = {from.uint(), from.uint()};
+  out.done = from.boolean();
+  out.arrivals = from.uint();
+  out.entity_tells = from.uint();
+  out.hooks_due = from.boolean();
+  read_type_names(from, out.staying);
+  return from.error();
+}
+
+}  // namespace shardbus::wire
