@@ -135,7 +135,8 @@ func (lost stopLosses) describe() string {
 	}
 	if lost.tells > 0 {
 		texts = append(texts, fmt.Sprintf(
-			"the worker left %d tells unhandled as their last host; allow more time", lost.tells))
+			"the worker left %d tells unhandled as their last host; "+
+				"stop their senders first, or allow more time", lost.tells))
 	}
 	return strings.Join(texts, "; ")
 }

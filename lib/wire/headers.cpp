@@ -123,6 +123,19 @@ std::optional<ChainLink> parse_from(std::string_view raw) {
   return in.ok() ? std::optional(from) : std::nullopt;
 }
 
+std::string_view direct_caller(std::string_view headers) {
+  constexpr std::size_t kOnlyKeyBytes = 7;  // see are_plain
+  if (headers.empty()) return {};
+  std::string_view from;
+  if (are_plain(headers)) {
+    from = headers.substr(kOnlyKeyBytes);
+  } else if (const Headers all = parse_headers(headers); !all.outbox) {
+    from = all.from;
+  }
+  Cursor in(from);
+  return in.array() > 0 ? in.text(kTypeBytesMax) : std::string_view();
+}
+
 std::string with_from(std::string_view headers, std::string_view type, std::string_view id,
                       std::size_t limit) {
   if (!headers.empty() && (!is_header_map(headers) || !parse_headers(headers).from.empty()))

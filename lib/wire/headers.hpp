@@ -60,6 +60,8 @@ using CallChain = std::vector<ChainLink>;
 Headers parse_headers(std::string_view raw) noexcept;
 CallChain parse_chain(std::string_view raw);
 std::optional<ChainLink> parse_from(std::string_view raw);
+// The type of the entity that has sent a message other than through its outbox; empty if unknown.
+std::string_view direct_caller(std::string_view headers);
 // Whether they name at most the sending entity, which changes nothing about the delivery.
 inline bool are_plain(std::string_view raw) {
   return raw.empty() || raw.starts_with("\x81\xa5$from");

@@ -5,7 +5,7 @@
 namespace shardbus::wire {
 namespace {
 
-constexpr std::uint32_t kWaveItems = 8;
+constexpr std::uint32_t kWaveItems = 9;
 
 void write_type_names(Writer& to, const std::vector<std::string>& types) {
   to.array(static_cast<std::uint32_t>(types.size()));
@@ -24,23 +24,24 @@ void encode(std::string& out, const WorkProbe& probe) {
   to.uint(probe.id);
   to.uint(probe.progress.cut);
   to.uint(probe.progress.barrier);
-  to.uint(static_cast<std::uint64_t>(probe.scope));
+  to.boolean(probe.in_wave);
   to.boolean(probe.for_node);
   to.boolean(probe.with_client_asks);
   to.boolean(probe.holds_timers);
   write_type_names(to, probe.types);
+  write_type_names(to, probe.upstream);
 }
 
 Errc decode(const Envelope& in, WorkProbe& out) {
-  using Scope = WorkProbe::Scope;
   Cursor from = body_of(in, kWaveItems);
   out.id = from.uint();
   out.progress = {from.uint(), from.uint()};
-  out.scope = static_cast<Scope>(from.uint(static_cast<std::uint64_t>(Scope::all_hosts)));
+  out.in_wave = from.boolean();
   out.for_node = from.boolean();
   out.with_client_asks = from.boolean();
   out.holds_timers = from.boolean();
   read_type_names(from, out.types);
+  read_type_names(from, out.upstream);
   return from.error();
 }
 
@@ -55,6 +56,7 @@ void encode(std::string& out, const WorkReport& report) {
   to.uint(report.entity_tells);
   to.boolean(report.hooks_due);
   write_type_names(to, report.staying);
+  write_type_names(to, report.callers);
 }
 
 Errc decode(const Envelope& in, WorkReport& out) {
@@ -66,6 +68,7 @@ Errc decode(const Envelope& in, WorkReport& out) {
   out.entity_tells = from.uint();
   out.hooks_due = from.boolean();
   read_type_names(from, out.staying);
+  read_type_names(from, out.callers);
   return from.error();
 }
 

@@ -5,6 +5,7 @@ import contextlib
 import os
 import random
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
@@ -33,6 +34,7 @@ def player(site, name):
 
         def hit(self, left: int, copies: int = 1):
             assert site.gate.wait(PATIENCE)
+            time.sleep(site.pause)
             self.state.count += 1
             site.counts[name, self.ctx.id].append(self.state.count)
             for _ in range(copies if left else 0):
@@ -45,20 +47,19 @@ def player(site, name):
         def close(self, reason):
             if site.hooks_tell and name == "ping":
                 site.sent.append(1)
-                self.ctx.entity("pong", "last " + self.ctx.id).tell("hit", {"left": 0})
+                self.ctx.entity("pong", self.ctx.id).tell("hit", {"left": 0})
 
     return Player
 
 
 class Court(Cluster):
-    """`layout` gives the types of one worker for each node."""
-
     def __init__(self):
         super().__init__("--builtin-types=false", "--leave-timeout=600s", *PATIENT)
-        self.gate, self.hooks_tell = threading.Event(), False
+        self.gate, self.hooks_tell, self.pause = threading.Event(), False, 0
         self.sent, self.counts, self.workers = [], collections.defaultdict(list), []
 
     def bring_up(self, layout):
+        """`layout` gives the types of one worker for each node."""
         for node, types in zip(self.start(*"abc"[:len(layout)]), layout):
             self.workers.append(self.worker(node, [player(self, one) for one in types.split()]))
         self.wait(types=list(OTHER))
@@ -105,14 +106,15 @@ class Court(Cluster):
 LAYOUTS = {"one": ["ping pong"], "apart": ["ping", "pong"], "shared": ["ping pong"] * 3}
 
 
+@pytest.mark.parametrize("what", ["workers", "nodes"])
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_workers_finish_long_chains_and_what_their_hooks_send(layout):
+def test_they_finish_long_chains_and_what_their_hooks_send(layout, what):
     with Court() as site:
         site.bring_up(LAYOUTS[layout])
         site.warm_up()
         site.serve(12, 300)
         site.hooks_tell = True
-        site.stop_hosts("workers")
+        site.stop_hosts(what)
     assert site.handled() == sum(site.sent)
     site.assert_no_state_was_reset()
 
@@ -141,6 +143,30 @@ def test_timers_that_keep_telling_do_not_hold_the_stop(what):
     assert site.handled() == 2 * len(site.counts["pong", "1"])
 
 
+def test_the_hooks_of_a_lone_node_reach_their_receivers_after_a_long_backlog():
+    with Court() as site:
+        site.bring_up(LAYOUTS["one"])
+        site.pause, site.hooks_tell = 0.1, True
+        site.serve(1, 15)
+        site.stop_hosts("nodes")
+    assert site.handled() == sum(site.sent)
+
+
+def test_a_client_that_keeps_telling_costs_no_tell_of_a_handler_or_hook():
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS["one"])
+        site.pause, site.hooks_tell = 0.03, True
+        site.gate.set()
+        site.serve(12, 1)
+        stopped, end = pool.submit(site.workers[0].stop, 2 * PATIENCE), time.monotonic() + PATIENCE
+        while not stopped.done():
+            assert time.monotonic() < end
+            site.serve(1, 1)
+            time.sleep(0.04)
+    handled = collections.Counter(name for (name, _), one in site.counts.items() for _ in one)
+    assert handled["pong"] == handled["ping"] + site.sent.count(1)
+
+
 def test_an_endless_chain_is_cut_by_the_deadline_and_counted():
     with Court() as site:
         site.bring_up(LAYOUTS["one"])
@@ -166,7 +192,7 @@ def test_a_handler_sends_more_than_its_credit(layout):
 def test_any_layout_and_way_to_stop(seed):
     draw = random.Random(seed)
     layout = [draw.choice([one, "ping pong"]) for one in ["ping", "pong", "ping"]]
-    layout = layout[:draw.randint(2, 3)]
+    layout = layout[:draw.randint(2, 3)] if draw.random() < 0.8 else LAYOUTS["one"]
     what = draw.choice(["workers", "nodes", "nodes and workers"])
     print(layout, what)
     with Court() as site:
@@ -176,5 +202,4 @@ def test_any_layout_and_way_to_stop(seed):
         site.hooks_tell = draw.random() < 0.5
         site.stop_hosts(what)
     assert site.handled() == sum(site.sent)
-    if what == "workers" or not site.hooks_tell:  # the last hooks of a node end its states
-        site.assert_no_state_was_reset()
+    site.assert_no_state_was_reset()

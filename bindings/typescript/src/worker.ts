@@ -209,7 +209,8 @@ export class Worker implements AsyncDisposable {
     return [
       counts.length && `in-memory states were lost with their last host: ${counts.join(", ")}; `
         + "start another worker first, or set persistence",
-      tells && `the worker left ${tells} tells unhandled as their last host; raise timeoutMs`,
+      tells && `the worker left ${tells} tells unhandled as their last host; ` +
+        "stop their senders first, or raise timeoutMs",
     ].filter(Boolean).join("; ");
   }
 

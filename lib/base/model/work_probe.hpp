@@ -14,16 +14,14 @@ struct WaveProgress {
 };
 
 struct WorkProbe {
-  // Whose messages the wave waits for. The numbers are wire format.
-  enum class Scope : std::uint8_t { none = 0, stopping_hosts = 1, all_hosts = 2 };
-
   std::uint64_t id = 0;
   WaveProgress progress = {};
-  Scope scope = Scope::none;
+  bool in_wave = false;   // otherwise it only asks for the hosts that stay
   bool for_node = false;  // otherwise it is for a worker
   bool with_client_asks = false;
   bool holds_timers = false;
-  std::vector<std::string> types = {};  // for which the asker seeks a host that stays
+  std::vector<std::string> types = {};     // for which the asker seeks a host that stays
+  std::vector<std::string> upstream = {};  // types whose messages count although their hosts stay
 };
 
 struct WorkReport {
@@ -34,6 +32,7 @@ struct WorkReport {
   std::uint64_t entity_tells = 0;  // those among them that would end with a stopping host
   bool hooks_due = false;
   std::vector<std::string> staying = {};  // of the probe's types
+  std::vector<std::string> callers = {};  // further types that have called those of `upstream`
 };
 
 }  // namespace shardbus

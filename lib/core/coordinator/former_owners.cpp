@@ -26,6 +26,7 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
     // All its types stay, because a handler may call any of them.
     if (joining || stop == StopStage::working || (stop == StopStage::standby && any_works))
       continue;
+    if (stop != StopStage::none && members_.peers().size() == 1) continue;  // it leaves with them
     const bool hosts = owner != nullptr && find_hosted(owner->hosts, name) != nullptr;
     Time end = type.unhosted_since +
                (hosts ? tenure_.config.unhosted_patience : patience_with(shard.entry.owner));

@@ -8,9 +8,12 @@
 namespace shardbus::core {
 
 void TerminationDetector::ask(WorkProbe question) {
-  if (question.scope == question_.scope && question.types == question_.types) return;
+  if (question.in_wave == question_.in_wave && question.upstream == question_.upstream &&
+      question.types == question_.types)
+    return;
   if (question.types != question_.types) members_.clear();
   question_ = std::move(question);
+  upstream_ = {question_.upstream.begin(), question_.upstream.end()};
   restart();
 }
 
@@ -44,6 +47,7 @@ std::optional<WorkProbe> TerminationDetector::next_probe(NodeKey member, std::ui
   if (asked.open == 0) asked.open = id;
   WorkProbe probe = question_;
   probe.id = asked.open;
+  probe.upstream = {upstream_.begin(), upstream_.end()};
   if (asked.at_cut && asked.last) probe.progress = asked.last->progress;
   // The second wave has those that were on their way during the first.
   probe.with_client_asks = waves_ < 2 && !was_settled_;
@@ -60,6 +64,11 @@ void TerminationDetector::on_report(NodeKey member, const WorkReport& report, Ti
   from.open = 0;
   from.due = now + kPausePerMember * static_cast<int>(members_.size());
   from.last = report;
+  const std::size_t known = upstream_.size();
+  for (const std::string& caller : report.callers) {
+    if (upstream_.size() < kUpstreamMax) upstream_.insert(caller);
+  }
+  if (upstream_.size() > known) return restart();
   if (!from.at_cut) from.at_cut = report;
   const auto is_done = [](const auto& one) { return one.second.at_cut && one.second.last->done; };
   if (std::ranges::all_of(members_, is_done)) end_wave();

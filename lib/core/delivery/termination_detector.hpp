@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 
 #include "base/ids.hpp"
 #include "base/model/work_probe.hpp"
@@ -19,8 +20,10 @@ namespace shardbus::core {
 class TerminationDetector {
  public:
   static constexpr std::uint32_t kWavesForCalls = 8;
+  static constexpr std::size_t kUpstreamMax = 256;  // all types of a cluster
 
-  // Of `question`, only `scope`, `for_node` and `types` count. A change starts the waves again.
+  // Of `question`, only `in_wave`, `for_node`, `types` and `upstream` count. The detector adds the
+  // direct and indirect callers to the last. A change starts the waves again.
   void ask(WorkProbe question);
   void set_members(const std::vector<NodeKey>& members);
   // Call it after anything that may send messages without having received one, such as a hook.
@@ -52,6 +55,7 @@ class TerminationDetector {
   void end_wave();
 
   WorkProbe question_;
+  std::set<std::string> upstream_;
   std::map<NodeKey, Member> members_;
   std::uint32_t waves_ = 0, waves_without_hooks_ = 0;  // complete ones, since the restart
   bool settled_ = false, was_settled_ = false;

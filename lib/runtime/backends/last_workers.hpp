@@ -31,6 +31,8 @@ class LastWorkers {
   Verdict on_hello(const wire::Hello& hello);
   // Call it until the handoff has ended. Returns whether the shards have to stay for a worker.
   bool step(Stop stop);
+  // Whether a worker that was sent away is still trying to attach.
+  [[nodiscard]] bool may_return() const { return context_.now < expected_until_; }
   // The node has no more shards, so its buffered messages need the workers on another one.
   void on_handed_over();
 

@@ -25,7 +25,7 @@ Pause RemoteBackend::check(EntityShard& shard) {
 Pause RemoteBackend::route(Work& work, Letter* letter) {
   routed_ = router_.route(work, letter);
   if (routed_ == nullptr) return Pause::entity;
-  if (routed_->finishing && (letter == nullptr || !stopping_.has_time_for(*routed_, *letter)))
+  if (routed_->finishing && (letter == nullptr || !stopping_.takes(*routed_, work, *letter)))
       [[unlikely]]
     return Pause::entity;  // until the worker retires
   if (letter == nullptr) return Pause::none;

@@ -21,9 +21,12 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
   if (!review(worker, own)) stops_.erase(worker.session);
 }
 
-// The backlog of an in-memory type is tried anyway, because it cannot wait for another worker.
-bool StoppingWorkers::has_time_for(const Worker& worker, Letter& letter) const {
+bool StoppingWorkers::takes(const Worker& worker, const Work& work, Letter& letter) const {
   const Stop& stop = stops_.at(worker.session);
+  if (letter.queued > stop.new_calls_until && worker.last_of.contains(letter.kind->info->index) &&
+      work.mailbox.find(is_from_handler) == nullptr)
+    return false;
+  // The backlog of an in-memory type is tried anyway, because it cannot wait for another worker.
   return letter.traits.chained ||
          (letter.kind->durable == nullptr && letter.queued <= stop.began) ||
          context_.now + letter.method().elapsed.mean() < stop.finish_by;
@@ -62,7 +65,6 @@ bool StoppingWorkers::has_work_for_hooks() const {
 
 // Gossip may be late, and lists workers that are finishing, so a member has to confirm its host.
 void StoppingWorkers::find_last_types(Worker& worker, Stop& stop) {
-  using Scope = WorkProbe::Scope;
   WorkProbe question;
   worker.last_of.clear();
   for (const auto& [index, offer] : worker.offers) {
@@ -75,8 +77,8 @@ void StoppingWorkers::find_last_types(Worker& worker, Stop& stop) {
     if (stays.value_or(false)) continue;
     worker.last_of.insert(index);
     if (!stays) continue;
-    const bool called = entities_.table.kind(type).is_called_by_entities();
-    question.scope = std::max(question.scope, called ? Scope::all_hosts : Scope::stopping_hosts);
+    question.in_wave = true;
+    if (!stop.hurries) question.upstream.push_back(type.name);
   }
   stop.detector->ask(std::move(question));
 }
@@ -92,6 +94,7 @@ StoppingWorkers::Backlog StoppingWorkers::backlog_of(const Worker& worker, const
       continue;
     backlog.accepted = backlog.accepted || awaited_in(*work, context_.now, stop.began).queued;
     if (!worker.last_of.contains(kind.info->index)) continue;
+    backlog.any = backlog.any || awaited_in(*work, context_.now).queued;
     const bool outlives_it = kind.durable != nullptr && !workers_.node_leaves();
     for (const Letter& letter : work->mailbox) {
       if (!is_from_handler(letter)) continue;
@@ -105,7 +108,10 @@ StoppingWorkers::Backlog StoppingWorkers::backlog_of(const Worker& worker, const
 bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
   constexpr int kHookRoundsMax = 8;  // hooks may call each other without end
   core::TerminationDetector& detector = *stop.detector;
+  if (!last_nodes_ && (detector.follows_chains() || detector.settled()))
+    stop.new_calls_until = std::min(stop.new_calls_until, context_.recent());
   if (!stop.closing) {
+    stop.held_calls = stop.held_calls || stop.hook_rounds > 0 || detector.follows_chains();
     if (last_nodes_ || !detector.settled()) return true;
     stop.closing = true;
     if (worker.activations > 0) detector.restart();
@@ -113,6 +119,7 @@ bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
   }
   if (worker.activations > 0) return false;
   const Backlog backlog = backlog_of(worker, stop);
+  stop.hurries = stop.hurries || (backlog.any && !backlog.entity_tells);
   if (!backlog.entity_tells && !(backlog.entity_asks && detector.hooks_due())) return false;
   if (++stop.hook_rounds == kHookRoundsMax) {
     stop.finish_by = context_.now;
@@ -145,11 +152,13 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   }
   stop.finish_by = std::min(stop.finish_by, entities_.deadlines.patient_until());
   // Without a deadline, an endless chain of tells would keep it for ever.
-  if (stop.finish_by == kNever && stop.detector->follows_chains()) stop.finish_by = now + timeout;
+  const bool may_be_endless = stop.finish_by == kNever && stop.detector->follows_chains();
+  stop.chains_end = may_be_endless ? std::min(stop.chains_end, now + timeout) : kNever;
   const std::set<std::uint32_t> was_last_of = worker.last_of;
   find_last_types(worker, stop);
   probes_.poll(stop.detector);
-  const bool is_last = !worker.last_of.empty(), has_time = now < stop.finish_by;
+  const bool is_last = !worker.last_of.empty(),
+             has_time = now < std::min(stop.finish_by, stop.chains_end);
   worker.finishing = worker.awaited = is_last && has_time && must_serve(worker, stop);
   if (worker.finishing) {
     serve(worker, stop);
@@ -158,7 +167,7 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   // The host that its backlog is moving to may yet stop.
   const bool may_move = !worker.leaving || worker.activations > 0 || now < worker.retired + timeout;
   const Backlog backlog = backlog_of(worker, stop);
-  worker.out_of_time = !has_time || backlog.accepted;
+  worker.cut_backlog = !has_time || backlog.accepted || stop.held_calls;
   worker.awaited = has_time && (is_last ? !stop.detector->finished()
                                         : worker.activations > 0 || (may_move && backlog.accepted));
   if (!worker.awaited) worker.last_of.clear();

@@ -24,8 +24,8 @@ class StoppingWorkers {
 
   // `drained`: its session takes no more turns.
   void on_stop(Worker& worker, const wire::WorkerStop& stop, bool drained);
-  // Whether a worker that is finishing can expect to end this call in time.
-  [[nodiscard]] bool has_time_for(const Worker& worker, Letter& letter) const;
+  // Whether a worker that is finishing gets this message of that entity.
+  [[nodiscard]] bool takes(const Worker& worker, const Work& work, Letter& letter) const;
   // Whether a last worker has entities to deactivate, or has yet to handle what hooks have sent.
   [[nodiscard]] bool has_work_for_hooks() const;
   // All nodes leave, so no shard can move, and any of them may need the workers until the end.
@@ -39,12 +39,17 @@ class StoppingWorkers {
   struct Stop {
     Time began{}, finish_by = kNever, deactivates_idle_at = kNever;
     WorkProbes::Detector detector = std::make_shared<core::TerminationDetector>();
+    Time chains_end = kNever;       // takes the place of a deadline that the worker lacks
+    Time new_calls_until = kNever;  // later ones would start new chains and hooks without end
     int hook_rounds = 0;
-    bool closing = false;      // its work has settled, and its hooks are running or have run
+    bool closing = false;     // its work has settled, and its hooks are running or have run
+    bool hurries = false;     // new calls wait for its successor, so it no longer waits for callers
+    bool held_calls = false;  // it has gone on serving beyond `new_calls_until`
     bool hosts_again = false;  // the hosts that it had relied on are stopping too
   };
   // What waits in the mailboxes of a worker's types.
   struct Backlog {
+    bool any = false;
     bool accepted = false;  // before the stop began
     bool entity_tells = false, entity_asks = false;
   };

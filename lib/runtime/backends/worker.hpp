@@ -78,7 +78,7 @@ struct Worker {
   bool stops = false;         // it has asked to leave, and waits for that GOODBYE
   bool finishing = false;     // it stops, but is still a host; see StoppingWorkers
   bool awaited = false;       // it may be needed again, so it gets no GOODBYE yet
-  bool out_of_time = false;   // its deadline has cut its backlog
+  bool cut_backlog = false;   // its GOODBYE counts the tells that are left
   bool has_deadline = false;  // for its stop; otherwise handoff_timeout limits its handlers
   bool spare = false;         // it is being emptied, to be sent to another node
   std::size_t activations = 0;

@@ -284,7 +284,7 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
     if (!worker.profiles.contains(type.index) || type.local || !hosts_[type.index].empty() ||
         catalog_.hosted_elsewhere(type.name))
       continue;
-    if (worker.out_of_time && shard->kind.durable == nullptr) losses.tells += queued_tells(*shard);
+    if (worker.cut_backlog && shard->kind.durable == nullptr) losses.tells += queued_tells(*shard);
     if (node_leaves_) continue;
     for (const Cell::Owner& cell : shard->cells) {
       if (cell->work != nullptr && cell->work->state.saved()) ++losses.states[type.name];

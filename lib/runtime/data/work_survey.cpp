@@ -30,7 +30,8 @@ class WorkSurvey {
     if (probe_.for_node && parts_.finishing_work) return true;
     const auto awaits_owner = [this](const wire::Message& held) {
       const TypeInfo* const type = parts_.catalog.find(held.type);
-      return held.kind == wire::Kind::tell && type != nullptr && gets_a_host(*type);
+      return held.kind == wire::Kind::tell && type != nullptr &&
+             (covers(*type) || !stopping_.empty() || parts_.standing.leaving) && gets_a_host(*type);
     };
     const auto is_sending = [this](const auto& one) {
       const FrontSession* const session = parts_.sessions.find(one.second->session);
@@ -43,6 +44,10 @@ class WorkSurvey {
   }
 
  private:
+  [[nodiscard]] bool covers(const TypeInfo& type) const {
+    return stops(type) || std::ranges::count(probe_.upstream, type.name) > 0;
+  }
+
   [[nodiscard]] bool gets_a_host(const TypeInfo& type) const {
     WorkerDirectory& workers = parts_.remote.workers();
     if (!parts_.standing.leaving && (type.local || !workers.hosts_of(type).empty())) return true;
@@ -62,17 +67,16 @@ class WorkSurvey {
   [[nodiscard]] bool can_finish(Work& work) const {
     const TypeInfo& type = *work.shard->kind.info;
     const Pause pause = work.shard->pause;
+    if (!covers(type)) return false;
     if (work.lacks_host()) return pause == Pause::no_host && gets_a_host(type);
     if (!stops(type)) {
-      return probe_.scope == WorkProbe::Scope::all_hosts && pause != Pause::no_store &&
-             pause != Pause::no_lease && !is_stuck(work);
+      return pause != Pause::no_store && pause != Pause::no_lease && !is_stuck(work);
     }
     const auto found = stopping_.find(type.index);
     if (found == stopping_.end()) return true;
     const Worker& worker = *found->second;
     if (!work.turns.empty()) return worker.has_deadline || !is_stuck(work);
-    return !worker.finishing ||
-           parts_.remote.stopping().has_time_for(worker, *work.mailbox.front());
+    return !worker.finishing || parts_.remote.stopping().takes(worker, work, *work.mailbox.front());
   }
 
   [[nodiscard]] bool is_unfinished(Work& work, Time cut) const {
@@ -91,6 +95,18 @@ class WorkSurvey {
   const WorkProbe& probe_;
   std::map<std::uint32_t, const Worker*> stopping_;  // by type
 };
+
+std::vector<std::string> further_callers(DataParts& parts, const std::vector<std::string>& types) {
+  std::set<std::string> found;
+  for (const EntityKind& kind : parts.entities.table.kinds()) {
+    if (kind.callers.empty() || std::ranges::count(types, kind.info->name) == 0) continue;
+    for (const std::string& caller : kind.callers) {
+      if (found.size() < wire::kTypesMax && std::ranges::count(types, caller) == 0)
+        found.insert(caller);
+    }
+  }
+  return {found.begin(), found.end()};
+}
 
 // Its fences would go unanswered until the cluster has removed that member.
 bool has_failed_link(Links& links) {
@@ -113,7 +129,8 @@ WorkReport survey_work(DataParts& parts, const WorkProbe& probe) {
         parts.remote.workers().has_staying_host(*type))
       report.staying.push_back(name);
   }
-  if (probe.scope == WorkProbe::Scope::none) return report;
+  if (!probe.in_wave) return report;
+  report.callers = further_callers(parts, probe.upstream);
   report.arrivals = context.counted(Count::delivered);
   report.hooks_due = survey.hooks_due();
   for (EntityKind& kind : parts.entities.table.kinds()) {

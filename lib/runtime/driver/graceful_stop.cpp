@@ -42,22 +42,21 @@ bool buffers_messages(DataParts& parts) {
          });
 }
 
-// Whose work may reach the shards that would end with this node; `none` if it has no such shard.
-WorkProbe::Scope scope_of_last_shards(DataParts& parts) {
-  using Scope = WorkProbe::Scope;
+// The node needs waves only if it has shards that would end with it.
+WorkProbe question_of_node(DataParts& parts) {
   // Shards that are still here by then may have no node that can take them after all.
-  Scope scope = parts.standing.all_leave || parts.entities.deadlines.forced()
-                    ? Scope::stopping_hosts
-                    : Scope::none;
+  WorkProbe question{.in_wave = parts.standing.all_leave || parts.entities.deadlines.forced(),
+                     .for_node = true};
+  if (parts.standing.all_leave) return question;
   for (const Type& type : parts.shards.types()) {
     if (parts.catalog.hosted_elsewhere(type.name) ||
         std::ranges::none_of(type.shards, [](const Shard& shard) { return shard.region.owns(); }))
       continue;
-    if (parts.entities.table.kind(*type.info).is_called_by_entities() && type.info->hosted())
-      return Scope::all_hosts;
-    scope = Scope::stopping_hosts;
+    question.in_wave = true;
+    if (type.info->hosted() || parts.remote.last_workers().may_return())
+      question.upstream.push_back(type.name);
   }
-  return scope;
+  return question;
 }
 
 // A node that has left hears of no deaths, so its links are its only failure detector.
@@ -100,6 +99,7 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   if (now >= parts.entities.deadlines.cutoff()) progress_.stage = StopStage::none;
   progress_.done = waits_for_.empty() || now >= deadline_;
   if (progress_.done && !waits_for_.empty()) give_up(plane);
+  if (progress_.done) parts.entities.moves.end_last_hooks();
   return progress_;
 }
 
@@ -140,9 +140,9 @@ StopStage GracefulStop::stage_when_idle(DataPlane& plane) {
   ShardMoves& moves = parts.entities.moves;
   if (parts.standing.alone || parts.context.now >= parts.entities.deadlines.patient_until())
     return StopStage::closing;
-  const WorkProbe::Scope scope = scope_of_last_shards(parts);
-  if (scope == WorkProbe::Scope::none) return StopStage::working;  // that holds up no move
-  detector_->ask({.scope = scope, .for_node = true});
+  WorkProbe question = question_of_node(parts);
+  if (!question.in_wave) return StopStage::working;  // that holds up no move
+  detector_->ask(std::move(question));
   if (!detector_->finished()) parts.probes.poll(detector_);
   if (detector_->settled() && !moves.any_draining() && moves.start_last_hooks())
     detector_->restart();
@@ -181,7 +181,12 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   // No coordinator completes the moves of a node that was removed as failed.
   if (!parts.standing.expelled && buffers_messages(parts))
     return "an owner for its buffered messages";
-  if (!settled || !parts.sessions.closing().empty()) return "its clients and workers";
+  // So its fences may never pass. A session that ends without FIN_ACK reports its tells itself.
+  const auto can_close = [&parts](const auto& one) {
+    return !parts.standing.expelled || one.second->closing.step() != core::CloseStep::fin;
+  };
+  if (!settled || std::ranges::any_of(parts.sessions.closing(), can_close))
+    return "its clients and workers";
   return parts.storage && !parts.storage->closed() ? "its store" : "";
 }
 

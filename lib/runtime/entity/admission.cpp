@@ -21,9 +21,13 @@ bool is_served(const EntityShard& shard, const wire::Message& ask) {
   return shard.pause == Pause::none && !wire::parse_headers(ask.headers).outbox;
 }
 
-void count_entity_tell(EntityKind& kind, const wire::Message& message) {
-  if ((message.flags & wire::kFlagFromEntity) != 0 && message.kind == wire::Kind::tell) [[unlikely]]
-    ++kind.entity_tells;
+// A stopping host waits for the types that call it. An outbox waits for the next host instead.
+[[gnu::noinline]] void note_call_of_entity(EntityKind& kind, const wire::Message& message) {
+  if (message.kind == wire::Kind::tell) ++kind.entity_tells;
+  const std::string_view caller = wire::direct_caller(message.headers);
+  if (!caller.empty() && std::ranges::count(kind.callers, caller) == 0 &&
+      kind.callers.size() < wire::kTypesMax)
+    kind.callers.emplace_back(caller);
 }
 
 bool waits_for_reader(Work& work, const AskTable& asks) {
@@ -78,7 +82,7 @@ bool is_for_subscriptions(const TypeReleases& releases, std::string_view method)
                                                         const wire::Message& message,
                                                         Time deadline) {
   context_.count(Count::delivered);
-  count_entity_tell(shard.kind, message);
+  if ((message.flags & wire::kFlagFromEntity) != 0) note_call_of_entity(shard.kind, message);
   traffic_.count(shard, message, deadline);
   if (tracer_.root_due()) [[unlikely]]
     return deliver_any(shard, sender, message, deadline, tracer_.starts_trace(message));
@@ -149,7 +153,7 @@ void Admission::deliver_moved(EntityShard& shard, const core::Parked& parked) {
   context_.count(Count::delivered);
   const Raised queue_only(context_.in_user_code);
   const wire::Message message = wire::own_envelope(parked.envelope).message;
-  count_entity_tell(shard.kind, message);
+  if ((message.flags & wire::kFlagFromEntity) != 0) note_call_of_entity(shard.kind, message);
   const bool room = message.kind == wire::Kind::tell
                         ? keeps_tell(shard)
                         : fits(*shard.backlog, message, kWithReserve) || is_exempt(shard, message);
@@ -261,7 +265,6 @@ bool Admission::classify(EntityShard& shard, const wire::Message& message, Lette
     refuse(shard, message, Errc::invalid_argument, why);
     return false;
   }
-  shard.kind.was_awaited |= traits.chained;
   return !cycles_.take_probe(shard, message) &&
          (!traits.chained || cycles_.admit(shard, message, traits));
 }

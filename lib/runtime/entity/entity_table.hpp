@@ -113,7 +113,6 @@ struct EntityKind {
   [[nodiscard]] bool is_singleton(std::string_view id) const {
     return std::ranges::find(options().singletons, id) != options().singletons.end();
   }
-  [[nodiscard]] bool is_called_by_entities() const { return was_awaited || entity_tells > 0; }
 
   const TypeInfo* info = nullptr;
   std::shared_ptr<const LocalType> local;  // null: hosted by workers, if at all
@@ -133,11 +132,11 @@ struct EntityKind {
   bool mixed_flags = false;   // its workers differ in the options of a method
   bool worker_hooks = false;  // one of its workers has declared a deactivation hook
   bool worker_activation_hook = false;  // likewise
-  bool owes_hooks = false;   // the node has left, and deactivates its entities before it stops
-  bool congested = false;    // see LoadShedder
-  bool was_awaited = false;  // by a handler
-  std::uint64_t entity_tells = 0;  // that have arrived, other than through an outbox
-  Time timers_held_until{};        // so that they cause no more work for hosts that stop
+  bool owes_hooks = false;  // the node has left, and deactivates its entities before it stops
+  bool congested = false;   // see LoadShedder
+  std::vector<std::string> callers;  // the types whose entities have called it on this node
+  std::uint64_t entity_tells = 0;    // that have arrived, other than through an outbox
+  Time timers_held_until{};          // so that they cause no more work for hosts that stop
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;
   TypeStats totals;

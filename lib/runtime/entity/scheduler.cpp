@@ -249,7 +249,8 @@ bool Scheduler::ends_unhandled(Work& work, Letter& letter) {
 
 void Scheduler::activate(Work& work, Letter* cause) {
   if (cause == nullptr) {
-    if (can_start(work, nullptr)) start(work, Turn::Kind::activate, {});
+    if (!work.shard->kind.owes_hooks && can_start(work, nullptr))
+      start(work, Turn::Kind::activate, {});
     return;
   }
   Host& host = work.shard->backend->host(*cause);

@@ -151,8 +151,11 @@ bool ShardMoves::leave_stores(EntityShard& shard) {
 
 void ShardMoves::serve_again(EntityShard& shard) {
   if (shard.mode == Mode::closing) {
-    lose_saved(shard);
     (void)parts_.activations.timers().take_shard(shard.key(), context_.now);
+  }
+  // The last hooks of other entities may still call these, which must not start empty.
+  if (shard.mode == Mode::closing && !shard.kind.owes_hooks) {
+    lose_saved(shard);
     (void)shard.kind.history->take(shard.id);
   }
   parts_.table.bind(shard);
@@ -450,8 +453,15 @@ void ShardMoves::give_up_states() {
   expect_last_hooks();
   for (EntityShard* const shard : parts_.table.shards()) {
     if (shard->mode == Mode::moving || shard->mode == Mode::arriving) continue;
-    lose_saved(*shard);
+    if (!shard->kind.owes_hooks) lose_saved(*shard);
     if (shard->kind.behaviour.hooks) drain(*shard, Mode::closing);
+  }
+  lost_.log();
+}
+
+void ShardMoves::end_last_hooks() {
+  for (EntityShard* const shard : parts_.table.shards()) {
+    if (shard->mode != Mode::moving && shard->mode != Mode::arriving) lose_saved(*shard);
   }
   lost_.log();
 }

@@ -84,6 +84,8 @@ class ShardMoves {
   [[nodiscard]] bool owes_last_hooks() const;
   // Those two need this first, or `give_up_states`.
   void expect_last_hooks();
+  // Counts the states that those hooks have saved as lost.
+  void end_last_hooks();
 
   // Ends drains that make no progress.
   void tick();

@@ -18,7 +18,7 @@ class WaveWorld {
   WaveWorld(std::uint64_t seed, WaveFault fault) : random_(seed), fault_(fault) {
     members_.resize(random_.between(1, 4));
     for (std::size_t i = 0; i < members_.size(); ++i) keys_.push_back(NodeKey{i + 1});
-    detector_.ask({.scope = WorkProbe::Scope::stopping_hosts});
+    detector_.ask({.in_wave = true});
     detector_.set_members(keys_);
     for (auto chains = random_.between(1, 3); chains > 0; --chains) tell(any(), random_.below(20));
   }

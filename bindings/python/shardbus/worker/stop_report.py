@@ -47,7 +47,7 @@ class StopReport:
                          "it more time, or the address of another node")
         if self.unhandled_tells:
             parts.append(f"left {self.unhandled_tells} tells unhandled that have no other host; "
-                         "give it more time, or start another worker first")
+                         "stop their senders first, give it more time, or start another worker")
         if self.lost_states:
             counts = ", ".join(f"{count} of {name}" for name, count in self.lost_states.items())
             parts.append(f"lost in-memory states ({counts}); keep another worker running to take "

@@ -287,6 +287,8 @@ TEST_F(SchedulingTest, AStoppingWorkerHostsAgainIfTheOtherNodesLoseTheirs) {
     pass(node_, [&] { node_.plane->cluster().set_known_types({type}); });
   };
   attach(1);
+  // Nothing can be asked of this member, so its digest counts.
+  pass(node_, [&] { node_.plane->cluster().connect(info_of(2)); });
   others_have(1);
   for (const char* payload : {"first", "second"}) tell("id", payload);
   Catalog& catalog = node_.plane->parts().catalog;

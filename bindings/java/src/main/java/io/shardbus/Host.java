@@ -217,7 +217,8 @@ final class Host implements Role {
     }
     if (unhandledTells > 0) {
       text.add("the worker left " + unhandledTells
-          + " tells unhandled as their last host; raise the timeout of close");
+          + " tells unhandled as their last host; stop their senders first,"
+          + " or raise the timeout of close");
     }
     return text.toString();
   }
