@@ -175,6 +175,17 @@ def test_an_endless_chain_is_cut_by_the_deadline_and_counted():
         assert site.workers[0].stop(8).unhandled_tells == 1
 
 
+def test_workers_that_run_out_of_time_together_count_all_that_they_leave():
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS["shared"])
+        site.pause = 0.1
+        site.serve(1200, 0)
+        site.gate.set()
+        reports = list(pool.map(lambda worker: worker.stop(8), site.workers))
+    # A shard that moves at the last moment is in two reports.
+    assert sum(one.unhandled_tells for one in reports) >= 1200 - site.handled() > 0
+
+
 @pytest.mark.full
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_a_handler_sends_more_than_its_credit(layout):

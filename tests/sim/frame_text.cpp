@@ -82,6 +82,39 @@ std::string control_text(const wire::Envelope& envelope) {
   return wire::decode(envelope, message) == Errc::ok ? to_text(message) : "control?";
 }
 
+std::string kind_name(wire::Kind kind) {
+  switch (kind) {
+    case wire::Kind::withdraw:
+      return "withdraw";
+    case wire::Kind::drain:
+      return "drain";
+    case wire::Kind::fin:
+      return "fin";
+    case wire::Kind::fin_ack:
+      return "fin_ack";
+    case wire::Kind::done:
+      return "done";
+    case wire::Kind::work_probe:
+      return "work_probe";
+    case wire::Kind::work_report:
+      return "work_report";
+    case wire::Kind::abort:
+      return "abort";
+    case wire::Kind::ping:
+      return "ping";
+    case wire::Kind::hello:
+      return "hello";
+    case wire::Kind::welcome:
+      return "welcome";
+    case wire::Kind::no_session:
+      return "no_session";
+    case wire::Kind::goodbye:
+      return "goodbye";
+    default:
+      return "kind " + std::to_string(static_cast<int>(kind));
+  }
+}
+
 std::string envelope_text(const wire::Envelope& envelope) {
   switch (envelope.kind) {
     case wire::Kind::tell:
@@ -122,38 +155,12 @@ std::string envelope_text(const wire::Envelope& envelope) {
       return turn_text<wire::Deactivate>("deactivate", envelope);
     case wire::Kind::link:
       return link_text(envelope);
-    case wire::Kind::withdraw:
-      return "withdraw";
-    case wire::Kind::drain:
-      return "drain";
-    case wire::Kind::fin:
-      return "fin";
-    case wire::Kind::fin_ack:
-      return "fin_ack";
-    case wire::Kind::done:
-      return "done";
-    case wire::Kind::work_probe:
-      return "work_probe";
-    case wire::Kind::work_report:
-      return "work_report";
-    case wire::Kind::abort:
-      return "abort";
-    case wire::Kind::ping:
-      return "ping";
-    case wire::Kind::hello:
-      return "hello";
-    case wire::Kind::welcome:
-      return "welcome";
-    case wire::Kind::no_session:
-      return "no_session";
-    case wire::Kind::goodbye:
-      return "goodbye";
     default:
       break;
   }
   const auto kind = static_cast<int>(envelope.kind);
   if (kind >= 50 && kind <= 63) return control_text(envelope);
-  return "kind " + std::to_string(kind);
+  return kind_name(envelope.kind);
 }
 
 }  // namespace

@@ -74,7 +74,7 @@ void StoppingWorkers::find_last_types(Worker& worker, Stop& stop) {
     std::optional<bool> stays = catalog_.hosted_elsewhere(type.name);
     if (*stays && (stop.hosts_again || probes_.reaches_all()))
       stays = stop.detector->has_staying_host(type.name);
-    if (stays.value_or(false)) continue;
+    if (stays.value_or(context_.now >= stop.finish_by)) continue;
     worker.last_of.insert(index);
     if (!stays) continue;
     question.in_wave = true;
@@ -157,8 +157,8 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   const std::set<std::uint32_t> was_last_of = worker.last_of;
   find_last_types(worker, stop);
   probes_.poll(stop.detector);
-  const bool is_last = !worker.last_of.empty(),
-             has_time = now < std::min(stop.finish_by, stop.chains_end);
+  const bool is_last = !worker.last_of.empty();
+  const bool has_time = now < std::min(stop.finish_by, stop.chains_end);
   worker.finishing = worker.awaited = is_last && has_time && must_serve(worker, stop);
   if (worker.finishing) {
     serve(worker, stop);
@@ -170,7 +170,6 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   worker.cut_backlog = !has_time || backlog.accepted || stop.held_calls;
   worker.awaited = has_time && (is_last ? !stop.detector->finished()
                                         : worker.activations > 0 || (may_move && backlog.accepted));
-  if (!worker.awaited) worker.last_of.clear();
   if (!worker.leaving || worker.last_of != was_last_of || !worker.awaited) workers_.retire(worker);
   return worker.awaited;
 }

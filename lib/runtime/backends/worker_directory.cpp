@@ -168,7 +168,9 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
     std::erase(hosts_[index], &worker);
     count_workers(index);
     if (!finished && !node_leaves_ && !type.owned_elsewhere) continue;
-    const auto may_return = [index](const auto& one) { return one.second.last_of.contains(index); };
+    const auto may_return = [index](const auto& one) {
+      return one.second.awaited && one.second.last_of.contains(index);
+    };
     if (std::ranges::any_of(workers_, may_return)) continue;
     const bool waits = hosts_[index].empty() && has_foreign_tells(type);
     type.attached = !hosts_[index].empty() || (waits && lacks_other_hosts(type));
@@ -228,7 +230,7 @@ void WorkerDirectory::begin_leave() {
 
 void WorkerDirectory::retire(Worker& worker) {
   if (!std::exchange(worker.leaving, true)) worker.retired = context_.now;
-  withdraw_types(worker, worker.activations == 0 && worker.last_of.empty());
+  withdraw_types(worker, worker.activations == 0 && (!worker.awaited || worker.last_of.empty()));
   evacuate(worker);
 }
 
@@ -282,7 +284,7 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
   for (const EntityShard* const shard : entities_.table.shards()) {
     const TypeInfo& type = *shard->kind.info;
     if (!worker.profiles.contains(type.index) || type.local || !hosts_[type.index].empty() ||
-        catalog_.hosted_elsewhere(type.name))
+        (catalog_.hosted_elsewhere(type.name) && !worker.last_of.contains(type.index)))
       continue;
     if (worker.cut_backlog && shard->kind.durable == nullptr) losses.tells += queued_tells(*shard);
     if (node_leaves_) continue;

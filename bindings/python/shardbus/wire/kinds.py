@@ -75,6 +75,8 @@ class Kind(enum.IntEnum):
     FIN = 24
     FIN_ACK = 25
     DONE = 26
+    WORK_PROBE = 27
+    WORK_REPORT = 28
     MOVED = 30
     TABLE = 31
     FENCE = 32
