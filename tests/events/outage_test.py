@@ -1,5 +1,6 @@
 """Subscriptions while the first database, which has their list, is down."""
 
+import pytest
 import shardbus
 from cluster import PATIENT, Cluster
 from postgres import Postgres
@@ -20,37 +21,82 @@ class Revisions:
         return self.state
 
 
-def test_events_arrive_from_a_node_that_wrote_only_during_the_outage(monkeypatch):
-    def received(entity):
+class Site(Cluster):
+    """Has its counters in the second database."""
+
+    def __init__(self, server, *flags):
+        self.server, self.url = server, server.new_database()
+        super().__init__("--store", self.url, "--builtin-persistence=events", *flags)
+
+    def bring_up(self):
+        second = self.server.new_database().replace(f":{self.server.password}", "")
+        (a,) = self.start("a")
+        a.ask("counter", "bob", "add", {"amount": 1})
+        a.ctl_json("store", "add", "second", second, "--store", self.url)
+        a.ctl_json("store", "move", "counter", "--to", "second", "--store", self.url)
+        a.ctl_json("rebalance", "--suspend")
+        return a
+
+    def received(self, entity):
+        a = self["a"]
+        wait_until(lambda: a.ctl("subscriptions").returncode == 0, "the list can be read")
         with shardbus.Worker(a.address, [Revisions]):
             a.ctl_json("subscriptions", "wait", "revisions", "counter", "--timeout", f"{TIMEOUT}s")
             return a.client.entity("revisions", entity).ask("get", timeout=TIMEOUT)
 
-    def allow_first(allowed):
-        name = first.rpartition("/")[2].partition("?")[0]
-        server.sql(f"ALTER DATABASE {name} ALLOW_CONNECTIONS {allowed}")
-        server.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-                   f"WHERE datname = '{name}' AND NOT {allowed}")
+    def allow_first(self, allowed):
+        name = self.url.rpartition("/")[2].partition("?")[0]
+        self.server.sql(f"ALTER DATABASE {name} ALLOW_CONNECTIONS {allowed}")
+        self.server.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                        f"WHERE datname = '{name}' AND NOT {allowed}")
 
-    with Postgres() as server:
-        monkeypatch.setenv("PGPASSWORD", server.password)
-        first = server.new_database()
-        second = server.new_database().replace(f":{server.password}", "")
-        with Cluster("--store", first, "--builtin-persistence=events", *PATIENT) as cluster:
-            (a,) = cluster.start("a")
-            shard = a.where("counter", "ann")["shard"]
-            a.ask("counter", "bob", "add", {"amount": 1})
-            a.ctl_json("store", "add", "second", second, "--store", first)
-            a.ctl_json("store", "move", "counter", "--to", "second", "--store", first)
-            assert received("bob") == [1]
-            a.ctl_json("rebalance", "--suspend")
-            b = cluster.add("b")
-            cluster.wait()
-            allow_first(False)
-            a.ctl_json("move", f"counter:{shard}", "b")
-            wait_until(lambda: a.where("counter", "ann")["owner"] == "b")
-            assert b.ask("counter", "ann", "add", {"amount": 1}) == 1
-            b.kill()
-            allow_first(True)
-            wait_until(lambda: a.ctl("subscriptions").returncode == 0, "the list can be read")
-            assert received("ann") == [1]
+    def move_ann(self, node):
+        a = self["a"]
+        shard = a.where("counter", "ann")["shard"]
+        wait_until(lambda: a.ctl("move", f"counter:{shard}", node).returncode == 0)
+        wait_until(lambda: a.where("counter", "ann")["owner"] == node)
+
+
+@pytest.fixture
+def server(monkeypatch):
+    with Postgres() as started:
+        monkeypatch.setenv("PGPASSWORD", started.password)
+        yield started
+
+
+def test_events_arrive_from_a_node_that_wrote_only_during_the_outage(server):
+    with Site(server, *PATIENT) as site:
+        site.bring_up()
+        assert site.received("bob") == [1]
+        b = site.add("b")
+        site.wait()
+        site.allow_first(False)
+        site.move_ann("b")
+        assert b.ask("counter", "ann", "add", {"amount": 1}) == 1
+        b.kill()
+        site.allow_first(True)
+        assert site.received("ann") == [1]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("subscribes", [False, True])
+def test_a_node_that_rejoins_writes_unless_it_has_missed_the_first_subscription(server, subscribes):
+    with Site(server) as site:
+        a = site.bring_up()
+        site.add("b")
+        c = site.add("c")
+        site.wait()
+        c.ctl_json("subscriptions")
+        c.pause()
+        wait_until(lambda: len(a.admin("members")) == 2, "c is removed")
+        if subscribes:
+            assert site.received("bob") == [1]
+        site.allow_first(False)
+        c.resume()
+        site.move_ann("c")
+        added = a.client.entity("counter", "ann").ask_future("add", {"amount": 1}, timeout=10)
+        written = [] if added.exception() else [1]
+        assert written or subscribes, added.exception()
+        c.kill()
+        site.allow_first(True)
+        assert site.received("ann") == written

@@ -289,6 +289,7 @@ void DataPlane::count_on(const DataPlane& former) {
   }
   parts_.shards.count_on(former.parts_.shards);
   parts_.entities.faults.count_on(former.parts_.entities.faults);
+  parts_.release_keeper.succeed(former.parts_.release_keeper);
   const Storage* const storage = former.parts_.storage.get();
   if (storage != nullptr && storage->subscriptions() != nullptr)
     parts_.storage->subscriptions()->succeed(*storage->subscriptions());

@@ -98,11 +98,13 @@ void ReleaseKeeper::read() {
     for (const std::string& type : types) {
       if (!found || found->contains(type))
         parts_.catalog.end_reading_releases(type, found.has_value());
+      if (!found) use_inherited(type);
     }
     next_attempt_ = not_before_ =
         context_.now + (found ? kReleaseRetry : kReleaseRetryAfterFailure);
     if (!found) return end_changes(found.error());
     for (auto& [name, stored] : *found) {
+      inherited_.erase(name);
       const bool was_unchecked = unchecked_.erase(name) > 0;
       if (!stored) {
         give_up_storing(name, stored.error());
@@ -114,6 +116,25 @@ void ReleaseKeeper::read() {
     if (std::ranges::any_of(parts_.catalog.releases(), is_awaited))
       next_attempt_ = not_before_ = {};
   });
+}
+
+void ReleaseKeeper::succeed(const ReleaseKeeper& former) {
+  inherited_ = former.inherited_;
+  for (const auto& [type, releases] : former.parts_.catalog.releases()) {
+    if (releases.is_current() && !releases.has_unstored())
+      inherited_[type] = {releases.history(), releases.revision()};
+  }
+}
+
+// If no member names a later history, this node knows as much as one that has never left.
+void ReleaseKeeper::use_inherited(const std::string& type) {
+  const auto found = inherited_.find(type);
+  const HostedType* const others = parts_.catalog.known(type);
+  if (found == inherited_.end() || context_.joining || others == nullptr ||
+      others->workers.history > found->second.revision)
+    return;
+  parts_.catalog.set_stored_releases(type, std::move(found->second));
+  inherited_.erase(found);
 }
 
 bool ReleaseKeeper::write() {

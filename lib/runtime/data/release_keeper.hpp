@@ -32,6 +32,8 @@ class ReleaseKeeper {
   // it will have, again for each attempt. `done` is as for `retire`.
   using Edit = std::function<void(release::History&, std::uint64_t)>;
   void change(const std::string& type, Edit edit, std::function<void(Status)> done);
+  // For a new incarnation of the node, which may find the first database down.
+  void succeed(const ReleaseKeeper& former);
 
  private:
   struct Change {
@@ -43,6 +45,7 @@ class ReleaseKeeper {
   void apply(const std::string& name);
   void refuse_hosts(TypeInfo& type);
   void read();
+  void use_inherited(const std::string& type);
   bool write();
   void on_written(const ReleaseStore::Histories& written, const Status& outcome);
   void end_changes(const Status& outcome);
@@ -55,7 +58,8 @@ class ReleaseKeeper {
   DataContext& context_;
   Parts parts_;
   ReleaseStore store_;
-  std::set<std::string> unchecked_;  // types whose history is to be read before it is written
+  std::set<std::string> unchecked_;    // types whose history is to be read before it is written
+  ReleaseStore::Histories inherited_;  // until the type's history has been read
   std::vector<Change> changes_, being_written_;
   Time next_attempt_ = kNever;
   Time not_before_{};

@@ -1,5 +1,7 @@
 #include "runtime/subscriptions/registry_keeper.hpp"
 
+#include "wire/writer.hpp"
+
 namespace shardbus::subscription {
 namespace {
 
@@ -41,7 +43,8 @@ bool RegistryKeeper::may_serve(DurableShard& shard) {
     return !has_news_ || !failure_ || std::ranges::none_of(declared_, is_unstored);
   const bool lasts =
       failure_.code() == Errc::store_corrupt || failure_.code() == Errc::version_mismatch;
-  const bool has_copy = shard.database != 0 && (has_read_as_member() || was_unused_);
+  const bool has_copy =
+      shard.database != 0 && (has_read_as_member() || unused_ == Unused::confirmed);
   if (reads_.failed < shard.awaited_registry || !(has_copy || lasts)) return false;
   served_unread_ = true;
   return true;
@@ -51,6 +54,27 @@ void RegistryKeeper::succeed(const RegistryKeeper& former) {
   was_unused_ =
       former.registry_.all().empty() && (former.has_read_as_member() || former.was_unused_);
   served_unread_ = former.served_unread_ || former.owes_sweeps_;
+}
+
+// The first subscription may have begun, and ended its sweep, while this node was no member.
+void RegistryKeeper::confirm_unused() {
+  if (!was_unused_ || unused_ != Unused::unconfirmed || reads_.at_join == 0 || has_read_as_member())
+    return;
+  unused_ = Unused::asked;
+  std::string request;
+  wire::Writer to(request);
+  to.map(1);
+  to.str("action");
+  to.str(kUnusedAction);
+  const auto agreed = std::make_shared<bool>(true);
+  parts_.ask_members(
+      kSyncMethod, request,
+      [agreed](const ReplyView& reply) {
+        const bool has_no_copy =
+            reply.error == Errc::config_mismatch || reply.error == Errc::no_such_method;
+        *agreed &= reply.ok() || has_no_copy;
+      },
+      [this, agreed] { unused_ = *agreed ? Unused::confirmed : Unused::unconfirmed; });
 }
 
 void RegistryKeeper::refresh(Done done) {
@@ -171,6 +195,7 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
   if (loaded && failure_.code() != read.error().code())
     parts_.context.listener->log(LogLevel::error, "subscription.stalled",
                                  "error=" + read.error().message());
+  confirm_unused();
   end_changes(read.error());
 }
 

@@ -8,6 +8,8 @@ namespace shardbus::subscription {
 
 // The method of `$node` that has a member read the registry; see Sweep.
 inline constexpr std::string_view kSyncMethod = "sync_subscriptions";
+// With this action, the member only says whether its copy of the registry is empty.
+inline constexpr std::string_view kUnusedAction = "unused";
 
 // A cluster without subscriptions reads the registry only at a join and after new leases, and never
 // writes it.
@@ -58,6 +60,7 @@ class RegistryKeeper {
   void review_releases();
   void review_databases();
   [[nodiscard]] Registry with_own_news(std::int64_t now_ms) const;
+  void confirm_unused();
   void read();
   void on_read(const runtime::DocumentStore::Loaded& loaded);
   void adopt(Registry registry);
@@ -81,7 +84,8 @@ class RegistryKeeper {
   bool served_unread_ = false;  // a shard has done without a read
   bool owes_sweeps_ = false;
   bool was_unused_ = false;  // as far as the former incarnation knew
-  Status failure_;           // of the last call
+  enum class Unused : std::uint8_t { unconfirmed, asked, confirmed } unused_{};  // by the members
+  Status failure_;                                                               // of the last call
   Time not_before_{}, next_poll_ = kNever;
 };
 

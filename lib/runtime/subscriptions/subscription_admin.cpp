@@ -56,6 +56,11 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
   constexpr std::size_t kCallersMax = 256;
   const Result<Request> request = Request::parse(payload);
   if (!request) return answer(to, request.error());
+  if (method == kSyncMethod && request->action == kUnusedAction) {
+    const bool unused = keeper_.registry().all().empty();
+    return answer(to,
+                  unused ? Status() : Status(Errc::not_ready, "read the list of subscriptions"));
+  }
   if (method == kSyncMethod) {
     return keeper_.refresh([this, to, source = request->source](const Status& read) {
       read ? Sweep::confirm_shards(parts_, source, to) : answer(to, read);
