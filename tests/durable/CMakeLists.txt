@@ -11,7 +11,7 @@ shardbus_python_test(durable copies SCRIPT copies_test.py routine_test.py refuse
 shardbus_python_test(durable failover_bank SCRIPT failover_bank_test.py FULL COST 90)
 shardbus_python_test(durable patroni SCRIPT patroni_test.py FULL COST 60)
 shardbus_python_test(durable enqueue SCRIPT enqueue_test.py enqueue_faults_test.py
-                     enqueue_stops_test.py COST 30)
+                     enqueue_stops_test.py enqueue_order_test.py COST 30)
 shardbus_python_test(durable clones SCRIPT clones_test.py purge_test.py slot_ids_test.py COST 60)
 shardbus_python_test(durable leases SCRIPT leases_test.py round_trips_test.py)
 shardbus_python_test(durable stalls SCRIPT stalls_test.py FULL COST 90)

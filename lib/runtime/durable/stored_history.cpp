@@ -22,10 +22,17 @@ bool StoredHistory::diverges(const wire::Headers& headers) const {
 // the earlier messages of the round, so its successor has to check those itself.
 void StoredHistory::on_repeat(const wire::Headers& headers) {
   constexpr std::size_t kSkippedMax = 256;  // a round of the outbox
+  constexpr std::string_view kNeverApplied = "$";
   if (headers.operation->starts_with('$')) return;
   std::string before(predecessor(headers));
   std::erase_if(skipped_, [&](const auto& one) { return one.first == *headers.operation; });
   if (before.empty()) return;
+  // An open call may yet end without a record. The successor checks that as usual if the call has
+  // come in its turn, and otherwise waits for the next round.
+  if (const CallPtr& first = index_.find(*headers.operation).call) {
+    if (first->from_outbox) return;
+    before = kNeverApplied;
+  }
   if (skipped_.size() == kSkippedMax) skipped_.erase(skipped_.begin());
   skipped_.emplace_back(*headers.operation, std::move(before));
 }
@@ -58,6 +65,7 @@ void StoredHistory::open(const CallPtr& call) {
   // A dead letter that is sent again replaces its stored failure.
   call->on_record =
       call->from_outbox && index_.find(call->operation).state != OperationIndex::State::absent;
+  std::erase_if(skipped_, [&call](const auto& one) { return one.first == call->operation; });
   index_.set(call->operation, {OperationIndex::State::open, call});
 }
 
