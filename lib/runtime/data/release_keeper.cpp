@@ -126,12 +126,12 @@ void ReleaseKeeper::succeed(const ReleaseKeeper& former) {
   }
 }
 
-// If no member names a later history, this node knows as much as one that has never left.
+// If the other hosts name no other history, this node knows as much as one that has never left.
 void ReleaseKeeper::use_inherited(const std::string& type) {
   const auto found = inherited_.find(type);
   const HostedType* const others = parts_.catalog.known(type);
   if (found == inherited_.end() || context_.joining || others == nullptr ||
-      others->workers.history > found->second.revision)
+      others->workers.history != found->second.revision)
     return;
   parts_.catalog.set_stored_releases(type, std::move(found->second));
   inherited_.erase(found);
