@@ -28,6 +28,8 @@ def stage(site, name):
         @shardbus.on_deactivate
         def close(self, reason):
             site.closed.append(name)
+            if site.closed == ["stock"]:
+                site.first_hook(self.ctx)
 
     return Stage
 
@@ -38,6 +40,7 @@ class Shop(Cluster):
     def __init__(self):
         super().__init__("--builtin-types=false", f"--leave-timeout={NEVER}s", *PATIENT)
         self.seen, self.closed, self.hurry = [], [], threading.Event()
+        self.first_hook = lambda ctx: None
 
     def bring_up(self):
         pool = self.enter_context(ThreadPoolExecutor())
@@ -94,6 +97,18 @@ def test_steady_asks_from_a_host_that_stays_do_not_hold_it(site):
         producer.join()
     assert site.closed == ["stock"]
     site["a"].kill()  # its worker need not finish the asks that can only fail
+
+
+@pytest.mark.parametrize("how", ["tell", "ask"])
+def test_it_serves_what_its_hook_causes_and_counts_a_tell_that_came_meanwhile(site, how):
+    def hook(ctx):
+        ctx.entity("order", "").tell("take", {"path": ["stock"], "pause": 0.5, "how": how})
+        client.entity("stock", "late").tell("take", {"path": []})
+        client.flush(PATIENCE)
+
+    client, site.first_hook = site["b"].client, hook
+    assert site.stop_stock().unhandled_tells == 1
+    assert site.seen == ["order", "stock"]
 
 
 def test_its_node_takes_it_back_for_a_tell_at_the_end_of_a_callers_backlog(site):

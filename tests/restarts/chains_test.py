@@ -167,6 +167,22 @@ def test_a_client_that_keeps_telling_costs_no_tell_of_a_handler_or_hook():
     assert handled["pong"] == handled["ping"] + site.sent.count(1)
 
 
+def test_a_tell_that_was_left_for_a_successor_is_handled_if_the_last_node_stops():
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS["one"])
+        site.pause = 0.03
+        site.gate.set()
+        site.serve(1, 100)
+        stopped = pool.submit(site.workers[0].stop, PATIENCE)
+        wait_until(lambda: site.handled() > 40)
+        site.gate.clear()
+        site["a"].client.entity("ping", "late").tell("hit", {"left": 0})
+        site["a"].client.flush(PATIENCE)
+        site.stop_hosts("nodes")
+        assert not stopped.result().cut_work
+    assert site.counts["ping", "late"] == [1]
+
+
 def test_an_endless_chain_is_cut_by_the_deadline_and_counted():
     with Court() as site:
         site.bring_up(LAYOUTS["one"])

@@ -132,7 +132,17 @@ shardbus_seeds(worker_reads_late --downing lease-majority --seed 976943479 --see
 shardbus_seeds(basic_worker_reads_late --seed 982905064 --seeds 1)
 
 # In this one every tenth message of a long backlog fails, and is redelivered.
-shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942467 --seeds 1)
+shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942493 --seeds 1)
+
+# In this one a stored tell is delivered again while its first attempt is running, which then fails.
+shardbus_seeds(repeat_of_a_failing_tell --enqueue --versions --seed 1049942472 --seeds 1)
+
+# In this one a worker stops with a backlog, and its node owns all shards of that type.
+shardbus_seeds(backlog_of_the_only_shard --versions --overload --seed 421827111519 --seeds 1)
+
+# In this one a leaving node is removed as failed, while a client's fence waits behind a move.
+shardbus_seeds(expelled_before_fin_ack --sticky-workers --worker-slots --seed 799346232398
+               --seeds 1)
 
 # In this one the receiver of such a backlog has too many operation ids to load.
 shardbus_seeds(backlog_with_lookups --refusals --enqueue --versions --seed 485174598 --seeds 1)

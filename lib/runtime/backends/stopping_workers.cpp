@@ -108,19 +108,28 @@ StoppingWorkers::Backlog StoppingWorkers::backlog_of(const Worker& worker, const
 bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
   constexpr int kHookRoundsMax = 8;  // hooks may call each other without end
   core::TerminationDetector& detector = *stop.detector;
-  if (!last_nodes_ && (detector.follows_chains() || detector.settled()))
+  if (last_nodes_) {  // no successor can come, and the node waits for every message
+    if (std::exchange(stop.new_calls_until, kNever) != kNever) {
+      for (const auto& [key, shard] : worker.shards) entities_.reschedule(*shard);
+    }
+    stop.closing = false;
+    return true;
+  }
+  if (detector.follows_chains() || detector.settled())
     stop.new_calls_until = std::min(stop.new_calls_until, context_.recent());
   if (!stop.closing) {
-    stop.held_calls = stop.held_calls || stop.hook_rounds > 0 || detector.follows_chains();
-    if (last_nodes_ || !detector.settled()) return true;
+    if (!detector.settled()) return true;
     stop.closing = true;
+    stop.calls_before_hooks = worker.calls;
     if (worker.activations > 0) detector.restart();
     return false;
   }
   if (worker.activations > 0) return false;
   const Backlog backlog = backlog_of(worker, stop);
-  stop.hurries = stop.hurries || (backlog.any && !backlog.entity_tells);
-  if (!backlog.entity_tells && !(backlog.entity_asks && detector.hooks_due())) return false;
+  const bool hooks_called = worker.calls != stop.calls_before_hooks;
+  stop.hurries = !hooks_called && (stop.hurries || (backlog.any && !backlog.entity_tells));
+  if (!backlog.entity_tells && !(backlog.entity_asks && (hooks_called || detector.hooks_due())))
+    return false;
   if (++stop.hook_rounds == kHookRoundsMax) {
     stop.finish_by = context_.now;
     return false;
@@ -167,10 +176,18 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   // The host that its backlog is moving to may yet stop.
   const bool may_move = !worker.leaving || worker.activations > 0 || now < worker.retired + timeout;
   const Backlog backlog = backlog_of(worker, stop);
-  worker.cut_backlog = !has_time || backlog.accepted || stop.held_calls;
+  worker.cut_backlog = is_last || !has_time || backlog.accepted;
   worker.awaited = has_time && (is_last ? !stop.detector->finished()
                                         : worker.activations > 0 || (may_move && backlog.accepted));
-  if (!worker.leaving || worker.last_of != was_last_of || !worker.awaited) workers_.retire(worker);
+  // No shard moves while this node still announces its type.
+  const auto blocks_move = [&](std::uint32_t index) {
+    const TypeInfo& type = catalog_.at(index);
+    return worker.activations == 0 && !worker.last_of.contains(index) && type.attached &&
+           workers_.hosts_of(type).empty();
+  };
+  if (!worker.leaving || worker.last_of != was_last_of || !worker.awaited ||
+      std::ranges::any_of(worker.types, blocks_move))
+    workers_.retire(worker);
   return worker.awaited;
 }
 

@@ -41,10 +41,10 @@ class StoppingWorkers {
     WorkProbes::Detector detector = std::make_shared<core::TerminationDetector>();
     Time chains_end = kNever;       // takes the place of a deadline that the worker lacks
     Time new_calls_until = kNever;  // later ones would start new chains and hooks without end
+    std::uint64_t calls_before_hooks = 0;  // see Worker::calls
     int hook_rounds = 0;
-    bool closing = false;     // its work has settled, and its hooks are running or have run
-    bool hurries = false;     // new calls wait for its successor, so it no longer waits for callers
-    bool held_calls = false;  // it has gone on serving beyond `new_calls_until`
+    bool closing = false;  // its work has settled, and its hooks are running or have run
+    bool hurries = false;  // new calls wait for its successor, so it no longer waits for callers
     bool hosts_again = false;  // the hosts that it had relied on are stopping too
   };
   // What waits in the mailboxes of a worker's types.

@@ -84,6 +84,7 @@ struct Worker {
   std::size_t activations = 0;
   std::size_t committing = 0;  // activations that have ended, and whose last commit is open
   std::size_t invokes = 0;     // that it has not reported
+  std::uint64_t calls = 0;     // tells and asks that it has sent
   std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
   std::vector<std::unique_ptr<Host>> pools;     // at least one
   CallMeter meter;
@@ -91,9 +92,8 @@ struct Worker {
   WorkerDrops drops;
   std::vector<std::uint64_t> unmoved;  // activations that its leave has yet to visit, oldest last
   std::map<std::string, Behaviour> behaviours;
-  std::set<std::uint32_t> types;  // by TypeInfo::index
-  std::set<std::uint32_t>
-      last_of;  // likewise; while it is awaited, those without a host that stays
+  std::set<std::uint32_t> types;    // by TypeInfo::index
+  std::set<std::uint32_t> last_of;  // likewise; once it stops, those without a host that stays
   std::map<std::uint32_t, Profile> profiles;   // likewise, of every type that it has hosted
   std::map<std::uint32_t, HostedType> offers;  // likewise
   std::map<std::uint32_t, release::DescriptionPtr> descriptions;  // likewise; may be null

@@ -167,7 +167,7 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
     TypeInfo& type = catalog_.at(index);
     std::erase(hosts_[index], &worker);
     count_workers(index);
-    if (!finished && !node_leaves_ && !type.owned_elsewhere) continue;
+    if (!finished && worker.activations > 0 && !node_leaves_ && !type.owned_elsewhere) continue;
     const auto may_return = [index](const auto& one) {
       return one.second.awaited && one.second.last_of.contains(index);
     };

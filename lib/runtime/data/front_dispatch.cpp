@@ -59,6 +59,7 @@ void FrontDispatch::on_fence(FrontSession& session, wire::Fence fence, std::stri
 void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   if (!session.takes_reports) context_.slice_end = kNever;  // as for an implicit session
   message.flags = (message.flags & wire::kFlagGreeted) | wire::kFlagFromEntity;
+  if (Worker* const worker = remote_.workers().find(session.number)) ++worker->calls;
   const TurnProtocol::Sender sender = remote_.sender_of(session.number, message);
   if (sender.discarded) return refuse(session, message, Errc::not_ready, kMovedFromWorker);
   if (sender.shard == nullptr) return dispatch(session, message);
