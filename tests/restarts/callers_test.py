@@ -83,8 +83,11 @@ def test_it_does_not_wait_for_a_type_that_never_called_it(site):
 
 def test_steady_asks_from_a_host_that_stays_do_not_hold_it(site):
     def produce():
+        sent = 0
         while not site.hurry.is_set():
-            site.send("order", "stock", how="ask")
+            if sent < site.seen.count("order") + 10:  # a backlog that grows would prolong the stop
+                site.send("order", "stock", how="ask")
+                sent += 1
             time.sleep(0.01)
 
     producer = threading.Thread(target=produce)
