@@ -58,18 +58,21 @@ class MockNode(contextlib.ExitStack):
     def hello(self):
         return self.take(HELLO)[3]
 
+    def welcome(self, credit=1000, features=FEATURES):
+        self.say([WELCOME, 0, None, {
+            "session": 1, "node": ["mock", 1, 1, "", "", ""], "cluster": "shardbus",
+            "ping_ms": 0, "credit": [credit, 1 << 30], "features": features}])
+
     def accept(self, credit=1000, features=FEATURES):
         """On a busy machine, the peer may have given up its first connection by now."""
         while (envelope := self.take(HELLO, PONG))[0] == HELLO:
             hello = envelope[3]
-            self.say([WELCOME, 0, None, {
-                "session": 1, "node": ["mock", 1, 1, "", "", ""], "cluster": "shardbus",
-                "ping_ms": 0, "credit": [credit, 1 << 30], "features": features}])
+            self.welcome(credit, features)
             self.say(PING)
         return hello
 
-    def drain(self, *following):
-        self.say(DRAIN, *following)
+    def drain(self, *following, last_host=False):
+        self.say([DRAIN, 0, None, True] if last_host else DRAIN, *following)
         self.take(FIN)
 
     def start(self, kind, type_name, activation, *rest):

@@ -258,9 +258,72 @@ def test_a_stop_reports_the_tells_that_its_deadline_cuts(scene):
     assert scene.stop(1).result(PATIENCE).get("error") not in (None, "runner")
 
 
-def test_a_stop_that_only_cuts_the_search_for_a_node_is_clean(scene):
+@pytest.mark.parametrize("last_host", [False, True])
+def test_a_stop_that_only_cuts_the_search_for_a_node_is_clean(scene, last_host):
     scene.host()
-    scene.old.drain(FIN_ACK, DONE)
+    scene.old.drain(FIN_ACK, DONE, last_host=last_host)
     scene.old.take(GOODBYE)
     scene.new.hello()
     assert scene.stop(50).result(PATIENCE) == {}
+
+
+def serve_last_call(node, stopped):
+    """The worker has to repeat its stop, with the time that is left, and to await the answer."""
+    types, time_left = node.take(OFFER)[3:]
+    assert types == [] and 0 < time_left <= 600_000
+    node.turn(INVOKE, "t_none", 1, False, [[[1, 1], "run", 0, {"$chain": True}, msgpack.packb([])]])
+    node.take(REPLY)
+    node.turn(DEACTIVATE, "t_none", 1, MOVED)
+    assert not stopped.done()
+    node.say(GOODBYE)
+    while node.take(PING, GOODBYE)[0] == PING:
+        node.say(PONG)
+    assert stopped.result(PATIENCE) == {}
+
+
+def test_a_last_host_whose_stop_crosses_the_drain_finishes_at_the_next_node(scene):
+    scene.host()
+    stopped = scene.stop()
+    scene.old.take(OFFER)
+    scene.old.drain(last_host=True)
+    hello = scene.new.accept()
+    assert hello["stopping"] and hello["types"] and hello["behaviours"]
+    scene.old.say(GOODBYE, FIN_ACK, DONE)
+    scene.old.take(GOODBYE)
+    serve_last_call(scene.new, stopped)
+
+
+def stop_between_nodes(scene):
+    """Only the old node is left. It refuses the worker until that says that it is stopping."""
+    scene.host()
+    scene.new.close()
+    scene.old.drain(FIN_ACK, DONE, last_host=True)
+    scene.old.take(GOODBYE)
+    assert "stopping" not in scene.old.hello()
+    stopped = scene.stop()
+    scene.old.say(NOT_READY)
+    while not scene.old.hello().get("stopping"):
+        scene.old.say(NOT_READY)
+    return stopped
+
+
+def test_a_last_host_that_stops_between_nodes_returns_for_its_backlog(scene):
+    stopped = stop_between_nodes(scene)
+    scene.old.welcome()
+    serve_last_call(scene.old, stopped)
+
+
+def test_a_last_host_does_not_wait_for_its_deadline_if_no_node_is_left(scene):
+    stopped = stop_between_nodes(scene)
+    scene.old.close()
+    assert stopped.result(PATIENCE) == {}
+
+
+def test_two_stops_at_once_both_return(scene):
+    scene.host()
+    first = scene.stop()
+    scene.old.take(OFFER)
+    second = scene.stop()
+    assert not scene.old.has(GOODBYE)
+    scene.old.drain(FIN_ACK, DONE)
+    assert first.result(PATIENCE) == second.result(PATIENCE) == {}
