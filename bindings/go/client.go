@@ -120,11 +120,14 @@ func newDriver(p *peer) (d *driver, err *Error) {
 	}
 	hello["addresses"] = len(d.addresses)
 	p.hosted.announce(hello, config, len(d.addresses), p.slots)
-	if d.hello, err = p.hosted.packHello(hello); err != nil {
+	hello["stopping"] = true // first, because the longest one has to fit
+	if d.hellos.stopping, err = p.hosted.packHello(hello); err != nil {
 		return nil, err
 	}
+	delete(hello, "stopping")
+	d.hellos.usual = control(kindHello, hello)
 	hello["types"], hello["behaviours"] = []any{}, map[string]any{}
-	d.lastHello = control(kindHello, hello)
+	d.hellos.typeless = control(kindHello, hello)
 	if d.keys, err = loadKeyring(config.ClientKey, config.ServerKey); err != nil {
 		return nil, err
 	}

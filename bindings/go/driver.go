@@ -26,11 +26,12 @@ type driver struct {
 	zmq       *zmq.Context
 	addresses []*address
 	keys      keyring
-	hello     []byte
-	lastHello []byte // without types
+	hellos    hellos
 	pumps     sync.WaitGroup
 	moving    bool // the latest session was drained, so calls are waiting for the next
 }
+
+type hellos struct{ usual, stopping, typeless []byte }
 
 // ending says how a connection, or the attempt to make one, has ended.
 type ending struct {
@@ -53,16 +54,20 @@ func (d *driver) run(ctx context.Context, next int) {
 			if d.moving { // the drained address stays last
 				preferAnswering(ctx, d.addresses[next:len(d.addresses)-1], addressAnswers)
 			}
-			round = append(round, d.tryAddress(ctx, d.addresses[next])...)
+			address, counts := d.addresses[next], d.peer.triesAsLastHost()
+			round = append(round, d.tryAddress(ctx, address)...)
 			next++
 			if last := round[len(round)-1]; last.served {
 				round, backoff, d.moving = []ending{last}, reconnectPause, last.draining
 				break
 			}
+			if counts {
+				d.peer.failedAsLastHost(address, len(d.addresses))
+			}
 		}
 		pause := d.afterRound(round, backoff)
 		backoff = least(2*backoff, 5*reconnectPause)
-		sleep(ctx, pause)
+		d.peer.pauseDialing(ctx, pause)
 	}
 }
 
@@ -156,7 +161,7 @@ func authenticationFailed(endpoint, reason string) ending {
 
 // connect makes one connection, and waits until it ends or the node drains it.
 func (d *driver) connect(ctx context.Context, endpoint, serverKey string) ending {
-	session := d.peer.beginSession(ctx, endpoint, d.hello, d.lastHello)
+	session := d.peer.beginSession(ctx, endpoint, d.hellos)
 	if session == nil {
 		return ending{refusal: refusal{err: fail(ErrStopped, "closed")}}
 	}

@@ -36,6 +36,9 @@ type peer struct {
 	asks            map[uint64]*message // sent and unanswered
 	correlation     uint64
 	tells           ledger
+
+	// The addresses that have failed during the stop. Nil unless a last host is between two nodes.
+	lastRound map[*address]bool
 }
 
 // await unlocks the mutex until `ready` is true. It returns false if ctx ends first.
@@ -73,17 +76,20 @@ func (p *peer) withDeadline(ctx context.Context) (context.Context, context.Cance
 }
 
 // beginSession returns nil if ctx ends first. A stopping worker waits until it has something to
-// send. After a DRAIN it uses the `last` HELLO, so that the next node gives it no entities.
-func (p *peer) beginSession(ctx context.Context, endpoint string, hello, last []byte) *session {
+// send. After a DRAIN it uses the typeless HELLO, so that the next node gives it no entities.
+// Neither holds for a last host, since messages may be waiting for it.
+func (p *peer) beginSession(ctx context.Context, endpoint string, hellos hellos) *session {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.await(ctx, func() bool { return !p.leaving || p.queue.Len() > 0 })
+	p.await(ctx, func() bool { return !p.leaving || p.seeksBacklog() || p.queue.Len() > 0 })
 	if ctx.Err() != nil {
 		return nil
 	}
-	s := newSession(p, endpoint, hello)
-	if p.leaving && p.session.phase != serving {
-		s.hello, s.typeless = last, true
+	s := newSession(p, endpoint, hellos.usual)
+	if p.seeksBacklog() {
+		s.hello = hellos.stopping
+	} else if p.leaving && p.session.phase != serving {
+		s.hello, s.typeless = hellos.typeless, true
 	}
 	p.sessions = append(p.sessions, s)
 	return s
@@ -92,8 +98,9 @@ func (p *peer) beginSession(ctx context.Context, endpoint string, hello, last []
 func (p *peer) sessionOpened(s *session) {
 	if p.leaving { // it has handed its entities back, or lost them
 		s.offerNothing(p.stopsAt)
+		s.turns.returning = p.session.turns.returning
 	}
-	p.session, p.problem, p.refused = s, nil, false
+	p.session, p.problem, p.refused, p.lastRound = s, nil, false, nil
 	p.setMismatch(nil)
 	p.drain()
 }
@@ -139,7 +146,7 @@ func (p *peer) cannotConnect(problem *Error, refused bool) {
 	if p.session != nil && !p.closed && problem.Code != p.problem.Code {
 		p.logf("shardbus: still reconnecting: %v", problem)
 	}
-	if p.problem, p.refused = problem, refused; refused {
+	if p.problem, p.refused = problem, refused; refused && !p.leaving {
 		p.noteRefusal(problem)
 	}
 	p.notify()

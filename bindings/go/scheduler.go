@@ -108,7 +108,9 @@ func (s *scheduler) take(e envelope) {
 	case map[target]bool:
 		s.overflowing = body
 	case stopLosses:
-		s.noteLosses(body)
+		if !s.session.lastHost { // or else the next session decides what is lost
+			s.noteLosses(body)
+		}
 	}
 }
 

@@ -23,6 +23,7 @@ type session struct {
 	served    bool       // the node has sent WELCOME
 	revoked   uint64     // the newest activation that was discarded after it had ended
 	typeless  bool       // a stopping worker has opened it only to send
+	lastHost  bool       // its DRAIN said that messages may be waiting for this worker
 	receiving bool       // the driver is here, and inspects the turns next
 	ended     refusal
 	pauses    pauseWatch
@@ -300,9 +301,9 @@ func (s *session) take(e envelope) {
 		if s.goodbyeAt.IsZero() {
 			s.goodbyeAt = s.heard
 		}
-		s.advanceClose(e.kind)
+		s.advanceClose(e)
 	case kindDrain, kindFinAck, kindDone:
-		s.advanceClose(e.kind)
+		s.advanceClose(e)
 	case kindNoSession, kindReject:
 		s.end(e.body.(refusal))
 	case kindWelcome:

@@ -318,6 +318,8 @@ func (p *parser) body(kind uint64, items []any) any {
 			lost.states[name] = int(p.integer(count))
 		}
 		return lost
+	case kindDrain:
+		return p.boolean(items[3])
 	case kindCredit:
 		return p.amount(items[3:])
 	case kindPressure:

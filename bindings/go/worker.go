@@ -203,7 +203,7 @@ func (p *peer) hostsNothing() bool {
 			return false
 		}
 	}
-	return true
+	return !p.seeksBacklog()
 }
 
 // askSlot bounds a worker's open asks. A node renews credit only while they hold at most half of
