@@ -2,7 +2,7 @@ import { Kind } from "./wire.js";
 
 export interface CloseSteps {
   /** The session takes no more calls or replies. Answer with FIN. */
-  drain(): void;
+  drain(lastHost: boolean): void;
   /** All its calls have reached their owners, so later ones cannot overtake them. */
   acknowledged(): void;
   /** The last reply has come. Answer with GOODBYE. */
@@ -19,10 +19,10 @@ export class CloseHandshake {
     return this.#phase !== "serving";
   }
 
-  received(kind: number): void {
+  received(kind: number, body: unknown): void {
     if (kind === Kind.drain && this.#phase === "serving") {
       this.#phase = "finSent";
-      this.steps.drain();
+      this.steps.drain(body === true);
     } else if (kind === Kind.finAck && this.#phase === "finSent") {
       this.#phase = "acknowledged";
       this.steps.acknowledged();

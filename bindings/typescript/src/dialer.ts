@@ -1,5 +1,4 @@
 import { randomInt } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   type Address, endpointOf, firstToAnswer, mechanismOf, parseAddresses, resolve,
 } from "./addresses.js";
@@ -8,7 +7,7 @@ import { ClosedError, describe, ShardbusError } from "./errors.js";
 import { type Curve, loadKeys } from "./keys.js";
 import { escaping, type Warn } from "./log.js";
 import { type Ending, Session, type SessionEvents } from "./session.js";
-import { within } from "./waiting.js";
+import { Condition, within } from "./waiting.js";
 
 export type { Warn };
 
@@ -39,7 +38,8 @@ export class Dialer {
   /** Set while every address refuses for a reason that a retry does not cure. */
   refusal?: ShardbusError;
   readonly #addresses: Address[];
-  #hello: object;
+  readonly #hello: object;
+  #helloChanges: object = {};
   readonly #stopped = new AbortController();
   #keys: Curve[];
   readonly #sessions = new Set<Session>();
@@ -51,6 +51,9 @@ export class Dialer {
   #started?: (error?: ShardbusError) => void;
   /** Why there is no session, by address. */
   readonly #failures = new Map<Address, ShardbusError>();
+  /** What a last host between two nodes has yet to try, once it stops. */
+  #lastRound = new Set<Address>();
+  readonly #windingDown = new Condition();
 
   constructor(addresses: string | readonly string[], private readonly options: ConnectOptions,
               hello: { role: string },
@@ -88,12 +91,18 @@ export class Dialer {
    */
   async windDown(needed: () => boolean, changes: object): Promise<void> {
     this.#needed = needed;
-    this.#hello = { ...this.#hello, ...changes };
+    this.#helloChanges = changes;
+    this.#windingDown.notify();
     const session = this.#session;
     // After a DRAIN, the next node is likely to have sent work in answer to the HELLO.
     if (session?.state === "handshake" && !this.#followsDrain) session.leave(new ClosedError());
     const isIdle = !session || session.state === "ended" || session.drained;
     if (!isIdle || this.#continues()) await this.#running;
+  }
+
+  /** Until the next WELCOME, winding down first offers the worker's types to each address. */
+  expectBacklog(): void {
+    this.#lastRound = new Set(this.#addresses);
   }
 
   close(): void {
@@ -102,8 +111,12 @@ export class Dialer {
     for (const session of [...this.#sessions].reverse()) session.leave(new ClosedError());
   }
 
+  get #seeksBacklog(): boolean {
+    return !!this.#needed && this.#lastRound.size > 0;
+  }
+
   #continues(): boolean {
-    if (this.#needed?.() === false) this.#stopped.abort();
+    if (!this.#seeksBacklog && this.#needed?.() === false) this.#stopped.abort();
     return !this.#stopped.signal.aborted;
   }
 
@@ -129,7 +142,7 @@ export class Dialer {
         && errors.every(({ code }) => code !== "stopped") ? this.#whyNot() : undefined;
       if (this.refusal) this.events.refused?.(this.refusal);
       const pause = Math.max(retryAfterMs, backoff * (0.5 + Math.random() / 2));
-      await sleep(pause, undefined, { signal }).catch(() => undefined);
+      await this.#windingDown.until(() => this.#seeksBacklog, pause, signal).catch(() => undefined);
     }
   }
 
@@ -138,7 +151,9 @@ export class Dialer {
     let retryAfterMs = 0;
     for (const index of this.#addresses.keys()) {
       const address = await this.#choose(this.#addresses, index, -1); // the drained one stays last
+      const counts = this.#seeksBacklog; // a leaving node may reject a HELLO from before the stop
       const ending = await this.#tryAddress(address);
+      if (counts && !ending.opened) this.#lastRound.delete(address);
       if (!this.#continues()) break;
       if (!ending.drained) this.#noteFailure(address, ending.error);
       if (ending.opened) { // a whole new round follows, whatever the others answered before
@@ -229,12 +244,15 @@ export class Dialer {
 
   #trySession(address: Address, curve: Curve | undefined): Promise<Ending> {
     this.#stopped.signal.throwIfAborted();
-    const session: Session = this.#session = new Session(endpointOf(address), curve, this.#hello, {
+    const changes = this.#seeksBacklog ? { stopping: true } : this.#helloChanges;
+    const hello = { ...this.#hello, ...changes };
+    const session: Session = this.#session = new Session(endpointOf(address), curve, hello, {
       ...this.events,
       opened: () => {
         this.events.opened(session);
         this.#hadSession = true;
         this.#failures.clear();
+        this.#lastRound.clear();
         this.refusal = undefined;
         this.#started?.();
       },

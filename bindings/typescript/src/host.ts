@@ -36,6 +36,8 @@ export class Host {
   returning = false;
   /** The node has taken all entities back. */
   released = false;
+  /** The node's DRAIN said that messages may be waiting for this worker. */
+  wasLast = false;
   /** The newest activation that was discarded after it had ended. */
   revokedThrough = 0;
   /** The clock of a node that was started for testing, in Unix milliseconds. */
@@ -120,12 +122,13 @@ export class Host {
   }
 
   /** Asks the node to take the entities back. Calls start for half of the stop's timeout. */
-  leave(timeoutMs: number): void {
+  leave(timeoutMs: number, elapsedMs = 0): void {
     this.loss = undefined;
     if (this.released) return;
-    this.session.send(Kind.offer, [], ...(this.session.has("close") ? [Math.ceil(timeoutMs)] : []));
+    const leftMs = Math.max(1, Math.ceil(timeoutMs - elapsedMs));
+    this.session.send(Kind.offer, [], ...(this.session.has("close") ? [leftMs] : []));
     this.#returnTimer = setTimeout(() => this.#returnUnstarted(),
-      Math.min(timeoutMs / 2, finishLimitMs(this.session)));
+      Math.min(Math.max(0, timeoutMs / 2 - elapsedMs), finishLimitMs(this.session)));
   }
 
   #returnUnstarted(): void {

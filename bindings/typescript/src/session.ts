@@ -13,7 +13,7 @@ export interface SessionEvents {
   /** Gets every envelope of an open session, after the session itself has acted on it. */
   received(session: Session, envelope: Envelope, size: number): void;
   /** FIN is sent, so no call or reply may follow. Another session may open beside this one. */
-  draining(session: Session): void;
+  draining(session: Session, lastHost: boolean): void;
   /** FIN_ACK has come. */
   acknowledged(session: Session): void;
   /** Comes with each periodic PING. */
@@ -44,9 +44,9 @@ export class Session {
   readonly #spent: Credit = [0, 0];
   readonly #pings: { sent: number; answered?: () => void }[] = [];
   readonly #close = new CloseHandshake({
-    drain: () => {
+    drain: (lastHost) => {
       this.send(Kind.fin);
-      this.events.draining(this);
+      this.events.draining(this, lastHost);
       this.#retire({ error: this.#unreachable("it is draining"), opened: true, drained: true });
     },
     acknowledged: () => this.events.acknowledged(this),
@@ -167,7 +167,7 @@ export class Session {
       const ping = this.#pings.shift();
       this.#leasedAt = ping?.sent ?? this.#leasedAt;
       ping?.answered?.();
-    } else if (kind >= Kind.drain && kind <= Kind.done) this.#close.received(kind);
+    } else if (kind >= Kind.drain && kind <= Kind.done) this.#close.received(kind, first);
     if (this.state === "open") this.events.received(this, envelope, size);
   }
 

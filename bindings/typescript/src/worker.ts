@@ -37,8 +37,8 @@ export class Worker implements AsyncDisposable {
   /** What a closing session had no credit for. */
   #unsentAnswers: Envelope[] = [];
   #pauses?: PauseWatch;
-  /** The stop's timeout, and all hosts that have taken part in it. */
-  #leaving?: { timeoutMs: number; hosts: Host[] };
+  /** The stop's timeout and start, and all hosts that have taken part in it. */
+  #leaving?: { timeoutMs: number; began: number; hosts: Host[] };
   #stopping?: Promise<void>;
 
   /** Resolves once a node has accepted the worker. It starts at a random one of the addresses. */
@@ -66,7 +66,7 @@ export class Worker implements AsyncDisposable {
     this.#dialer = new Dialer(addresses, options, hello, {
       opened: (session) => this.#opened(session),
       received: (session, envelope, size) => this.#received(session, envelope, size),
-      draining: (session) => this.#draining(session),
+      draining: (session, lastHost) => this.#draining(session, lastHost),
       acknowledged: (session) => this.#calls.acknowledged(session),
       ticked: () => this.#pauses?.tick(),
       closed: (session, why) => this.#closed(session, why),
@@ -120,7 +120,7 @@ export class Worker implements AsyncDisposable {
   async #leave(timeoutMs: number): Promise<void> {
     const refusal = this.#refusal;
     const hosts = [...this.#hosts.values()];
-    this.#leaving = { timeoutMs, hosts };
+    this.#leaving = { timeoutMs, began: performance.now(), hosts };
     this.#ending.notify();
     for (const host of hosts) host.leave(timeoutMs);
     let dialing = true;
@@ -186,6 +186,7 @@ export class Worker implements AsyncDisposable {
 
   /** The node has answered the empty OFFER. The session ends once all is sent and confirmed. */
   async #release(host: Host, goodbye: Envelope): Promise<void> {
+    if (host.wasLast) return; // the next session decides what is lost
     const lost = (goodbye[3] ?? {}) as Record<string, number>;
     const tells = (goodbye[4] ?? 0) as number;
     const { session } = host;
@@ -235,7 +236,7 @@ export class Worker implements AsyncDisposable {
     this.#calls.opened(session);
     if (this.#leaving) {
       this.#leaving.hosts.push(host);
-      host.leave(this.#leaving.timeoutMs);
+      host.leave(this.#leaving.timeoutMs, performance.now() - this.#leaving.began);
     }
   }
 
@@ -250,10 +251,12 @@ export class Worker implements AsyncDisposable {
     this.#changed.notify();
   }
 
-  #draining(session: Session): void {
+  #draining(session: Session, lastHost: boolean): void {
     const host = this.#hosts.get(session)!;
     this.#calls.draining(session);
     this.#unsentAnswers = host.answers.takeUnsent();
+    host.wasLast = lastHost && !host.released;
+    if (host.wasLast) this.#dialer.expectBacklog();
     host.released = true;
     host.dropEntities();
   }
