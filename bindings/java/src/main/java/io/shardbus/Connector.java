@@ -23,6 +23,7 @@ final class Connector {
   private static final int REDIALS = 3; // within that time, of stalled connections
   private static final long GREETING_CHECK_MS = 5;
 
+  final LastRound lastRound;
   private final ZMQ.Context context;
   private final Selector selector;
   private final Role role;
@@ -35,6 +36,7 @@ final class Connector {
   private Dialer.Target target;
   private Dealer dealer;
   private Role declared; // by this attempt's HELLO; null before that
+  private boolean declaredStopping;
   private boolean drained; // the latest session
   private int redials;
   private long giveUpAt;
@@ -52,8 +54,10 @@ final class Connector {
     commonHello = Map.of("version", List.of(1, 0), "sender", sender, "cluster", options.cluster,
         "name", options.name, "max_batch", Wire.BATCH,
         "addresses", options.addresses.stream().distinct().count());
+    lastRound = new LastRound(options.addresses);
     // Workers with the same list would otherwise all go to its first node.
-    dialer = new Dialer(options.addresses, keys, role.isWorker() ? (int) (sender % 65_536) : 0);
+    dialer = new Dialer(options.addresses, keys, lastRound,
+        role.isWorker() ? (int) (sender % 65_536) : 0);
   }
 
   /** Says why there is no session. Any thread may ask. */
@@ -140,6 +144,7 @@ final class Connector {
         dealer = null;
         error = null;
         allRefuse = false;
+        lastRound.welcomed();
         return session;
       }
       if (answer.kind() == Wire.REJECT) {
@@ -154,10 +159,12 @@ final class Connector {
     return null;
   }
 
-  // A stopping worker connects only to send its last tells, and must not be given entities.
+  // Unless it is a last host, a stopping worker connects only to send its last tells, and must not
+  // be given entities.
   private Role declaredRole() {
     if (declared == null) {
-      declared = role.isLeaving() ? Role.CLIENT : role;
+      declaredStopping = lastRound.isRunning();
+      declared = role.isLeaving() && !declaredStopping ? Role.CLIENT : role;
     }
     return declared;
   }
@@ -165,6 +172,9 @@ final class Connector {
   private byte[] hello() {
     Map<String, Object> fields = new HashMap<>(declaredRole().hello());
     fields.putAll(commonHello);
+    if (declaredStopping) {
+      fields.put("stopping", true);
+    }
     return Wire.envelope(Wire.HELLO, fields);
   }
 
@@ -182,7 +192,7 @@ final class Connector {
       while (next == null) {
         publishError();
         try {
-          Thread.sleep(dialer.pauseMs());
+          lastRound.pause(dialer.pauseMs());
         } catch (InterruptedException closed) {
           return null;
         }

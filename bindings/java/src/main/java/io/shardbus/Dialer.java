@@ -30,9 +30,11 @@ final class Dialer {
 
   private final List<Address> addresses; // the next one first
   private final Keys keys;
+  private final LastRound lastRound;
   private final Deque<Target> targets = new ArrayDeque<>();
   private final Set<Address> refusing = new HashSet<>();
   private boolean moving; // the latest session was drained, so calls are waiting for the next
+  private Address counted; // the current address, if its turn began within the last round
   private InetAddress chosenHost;
   private int keyCount;
   private int tried; // addresses since the last session
@@ -40,9 +42,10 @@ final class Dialer {
   private String lastGoodKey;
   private ShardbusException error;
 
-  Dialer(List<Address> addresses, Keys keys, int first) {
+  Dialer(List<Address> addresses, Keys keys, LastRound lastRound, int first) {
     this.addresses = new ArrayList<>(addresses.stream().distinct().toList());
     this.keys = keys;
+    this.lastRound = lastRound;
     Collections.rotate(this.addresses, -first);
   }
 
@@ -53,6 +56,7 @@ final class Dialer {
       Address address = addresses.remove(
           moving && untried > 1 ? Race.winner(addresses.subList(0, untried), Dialer::answers) : 0);
       addresses.add(address);
+      counted = lastRound.isRunning() ? address : null;
       chosenHost = null;
       tried++;
       try {
@@ -62,6 +66,7 @@ final class Dialer {
         }
       } catch (UnknownHostException | ShardbusException e) {
         note(new ShardbusException(ErrorCode.UNREACHABLE, address + ": " + e.getMessage(), e));
+        countFailure();
       }
     }
     return moving && hasSeveralRecords() ? takeAnswering() : targets.poll();
@@ -151,6 +156,14 @@ final class Dialer {
       refusing.add(target.address());
     }
     note(new ShardbusException(reason.number(), target.address() + ": " + reason.text()));
+    countFailure();
+  }
+
+  // A leaving node may reject a HELLO from before the stop, and accept the next.
+  private void countFailure() {
+    if (counted != null && targets.isEmpty()) {
+      lastRound.failed(counted);
+    }
   }
 
   // A node's own answer says more than another node's silence.

@@ -34,6 +34,7 @@ final class Host implements Role {
   private PauseWatch pauses;
   private Turns turns; // of the current session
   private boolean leaving;
+  private boolean returning; // what has not started, also in a later session
 
   Host(List<EntityType<?>> hosted, Options options) {
     Checks.range("the number of entity types", hosted.size(), 1, 256);
@@ -122,6 +123,9 @@ final class Host implements Role {
     if (leaving) { // its HELLO had already offered the types
       offerNothing();
     }
+    if (returning) {
+      turns.returnUnstarted();
+    }
   }
 
   @Override
@@ -146,7 +150,7 @@ final class Host implements Role {
     if (envelope.kind() == Wire.REPLY || envelope.kind() == Wire.ERROR) {
       session.inbound.received(envelope.size());
       session.inbound.finished(envelope.size());
-    } else if (envelope.kind() == Wire.GOODBYE && leaving) {
+    } else if (envelope.kind() == Wire.GOODBYE && leaving && !session.lastHost) {
       noteLosses(envelope.body(0), envelope.body(1).number(0));
       if (current) {
         left.complete(null);
@@ -160,9 +164,10 @@ final class Host implements Role {
   public void closed() {
     abandoned = turns.unfinished();
     turns.discardAll();
+    final boolean lastHost = turns.session.lastHost;
     turns = null;
     attached = false;
-    if (leaving) {
+    if (leaving && !lastHost) {
       left.complete(null);
     }
   }
@@ -230,6 +235,7 @@ final class Host implements Role {
   }
 
   void returnUnstarted() {
+    returning = true;
     if (turns != null) {
       turns.returnUnstarted();
     }

@@ -241,6 +241,7 @@ final class Link {
    * lost or refused, or null.
    */
   ShardbusException close(long patienceMs) {
+    connector.lastRound.endStop();
     CompletableFuture<ShardbusException> flushed = drain(patienceMs);
     stop();
     ShardbusException problem = flushed.getNow(null);
@@ -368,7 +369,7 @@ final class Link {
       opened.complete(null);
     } else if (!opened.isDone() && connector.allRefuse()) {
       opened.completeExceptionally(connector.error());
-    } else if (!opened.isCompletedExceptionally() && connector.allRefuse()) {
+    } else if (!opened.isCompletedExceptionally() && connector.allRefuse() && !role.isLeaving()) {
       stopIfRefused(connector.error());
     }
   }

@@ -44,7 +44,7 @@ interface Role {
   /** Comes when the latest session ends or begins to close. */
   default void closed() {}
 
-  /** Comes while the role is leaving, and no node can give it work. */
+  /** Comes while the role is leaving, and no node can give it work. Also when the link ends. */
   default void detached() {}
 
   /** Returns whether the role wants no further session. */

@@ -18,6 +18,7 @@ final class Session {
   final CloseHandshake handshake = new CloseHandshake();
   volatile long revokedThrough; // the newest activation that was discarded after it had ended
   final Release03Goodbye goodbye = new Release03Goodbye();
+  boolean lastHost; // its DRAIN said that messages may be waiting for this worker
   long lastTell; // the ledger's number of the latest tell that it carried
   private final Queue<Ping> pings = new ArrayDeque<>();
   private long grantedCount;

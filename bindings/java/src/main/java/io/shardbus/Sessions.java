@@ -32,7 +32,10 @@ final class Sessions {
     if (current != null) {
       return null;
     }
-    if (role.isLeaving() && !connector.awaitsWelcome()) {
+    if (role.isLeaving()) {
+      connector.lastRound.beginStop();
+    }
+    if (role.isLeaving() && !connector.awaitsWelcome() && !connector.lastRound.isRunning()) {
       role.detached();
       if (!connector.isDialing() && !queue.tells.hasUnsent()) {
         return null;
@@ -42,6 +45,9 @@ final class Sessions {
     if (current != null) {
       Link.LOG.log(Level.DEBUG, "connected to node " + current.welcome.node());
       current.role.opened(link, current);
+      if (current.role != role) { // the dialer may have ended the last round since the check above
+        role.detached();
+      }
     }
     return current;
   }
@@ -68,6 +74,7 @@ final class Sessions {
 
   /** Ends every session with GOODBYE. */
   void close() {
+    role.detached(); // another thread may still be waiting for the handoff
     connector.close();
     closing.forEach(Sessions::sayGoodbye);
     if (current != null) {
@@ -137,7 +144,7 @@ final class Sessions {
           link.pressure.replace(envelope.body(0).items());
         }
       }
-      case Wire.DRAIN -> drain(session, now);
+      case Wire.DRAIN -> drain(session, envelope.body(0).flag(), now);
       case Wire.FIN_ACK -> {
         if (session.handshake.acknowledge()) {
           queue.tells.confirm(session.lastTell);
@@ -148,6 +155,8 @@ final class Sessions {
           session.goodbye.arrived(now);
         } else if (!session.role.isLeaving()) { // otherwise it answers the empty OFFER
           throw new ShardbusException(ErrorCode.NO_SESSION, "the node shut down");
+        } else if (session == current) {
+          connector.lastRound.endStop();
         }
       }
       case Wire.NO_SESSION -> {
@@ -164,11 +173,15 @@ final class Sessions {
     session.role.received(session, envelope);
   }
 
-  private void drain(Session session, long now) {
+  private void drain(Session session, boolean lastHost, long now) {
     if (session.welcome.hasClose() && session.handshake.drain()) {
       session.role.tick(now); // sends the last reports
       session.send(Wire.envelope(Wire.FIN));
       session.dealer.flush();
+      session.lastHost = lastHost;
+      if (lastHost) {
+        connector.lastRound.sentAway();
+      }
       closing.add(session);
       retireCurrent();
       connector.skipPause();
