@@ -28,6 +28,7 @@ from tap import HEADERS
 MOVED, METHOD = 0, 5
 SAVE, KEEP = 3, 4
 NOT_READY = [REJECT, 0, None, {"code": 21, "retry_after_ms": 3_600_000}]
+OVERLOADED = [REJECT, 0, None, {"code": 6, "retry_after_ms": 3_600_000}]
 NOTE = {"type": "other", "id": "x", "method": "note", "steps": []}
 
 
@@ -213,7 +214,7 @@ def test_a_call_that_awaits_the_confirmation_delays_only_its_own_entity(scene):
     scene.new.take(COMPLETED)
 
 
-def stop_with_a_tell(scene, credit):
+def stop_with_a_tell(scene, credit, last_host=False):
     """Returns the future of a stop that the node has answered with DRAIN."""
     scene.host(credit)
     tell = scene.leave_work(scene.old, "t_none")
@@ -223,22 +224,30 @@ def stop_with_a_tell(scene, credit):
         scene.old.take(TELL)
     stopped = scene.stop()
     scene.old.take(OFFER)
-    scene.old.drain()
+    scene.old.drain(last_host=last_host)
     return stopped
+
+
+def accept_without_types(node):
+    hello = node.accept()
+    assert not hello.get("types")
+    if hello["role"] == "worker":
+        node.take(OFFER)
+        node.say(GOODBYE)
+
+
+def take_last_tell(node, stopped):
+    assert node.take(TELL)[METHOD] == "note"
+    while node.take(PING, GOODBYE)[0] == PING:
+        node.say(PONG)
+    assert stopped.result(PATIENCE) == {}
 
 
 def test_a_worker_that_stops_with_its_node_offers_the_next_one_no_types(scene):
     stopped = stop_with_a_tell(scene, credit=0)
-    hello = scene.new.accept()
-    assert not hello.get("types")
-    if hello["role"] == "worker":
-        scene.new.take(OFFER)
-        scene.new.say(GOODBYE)
+    accept_without_types(scene.new)
     scene.old.say(FIN_ACK, DONE)
-    assert scene.new.take(TELL)[METHOD] == "note"
-    while scene.new.take(PING, GOODBYE)[0] == PING:
-        scene.new.say(PONG)
-    assert stopped.result(PATIENCE) == {}
+    take_last_tell(scene.new, stopped)
 
 
 def test_a_stop_reports_the_tells_that_a_dying_node_has_not_confirmed(scene):
@@ -267,15 +276,17 @@ def test_a_stop_that_only_cuts_the_search_for_a_node_is_clean(scene, last_host):
     assert scene.stop(50).result(PATIENCE) == {}
 
 
-def serve_last_call(node, stopped):
+def serve_last_call(node, stopped, goodbye=GOODBYE):
     """The worker has to repeat its stop, with the time that is left, and to await the answer."""
     types, time_left = node.take(OFFER)[3:]
     assert types == [] and 0 < time_left <= 600_000
-    node.turn(INVOKE, "t_none", 1, False, [[[1, 1], "run", 0, {"$chain": True}, msgpack.packb([])]])
+    steps = msgpack.packb([step("tell", **NOTE)])
+    node.turn(INVOKE, "t_none", 1, False, [[[1, 1], "run", 0, {"$chain": []}, steps]])
+    node.take(TELL)
     node.take(REPLY)
     node.turn(DEACTIVATE, "t_none", 1, MOVED)
     assert not stopped.done()
-    node.say(GOODBYE)
+    node.say(goodbye)
     while node.take(PING, GOODBYE)[0] == PING:
         node.say(PONG)
     assert stopped.result(PATIENCE) == {}
@@ -317,6 +328,60 @@ def test_a_last_host_does_not_wait_for_its_deadline_if_no_node_is_left(scene):
     stopped = stop_between_nodes(scene)
     scene.old.close()
     assert stopped.result(PATIENCE) == {}
+
+
+def test_a_last_host_gives_up_when_every_node_rejects_it(scene):
+    stopped = stop_between_nodes(scene)
+    scene.old.say(NOT_READY)
+    assert stopped.result(PATIENCE) == {}
+
+
+def test_a_last_host_that_has_given_up_still_sends_its_tells(scene):
+    stopped = stop_with_a_tell(scene, credit=0, last_host=True)
+    scene.old.say(FIN_ACK, DONE)
+    for node in (scene.new, scene.old):
+        assert node.hello()["stopping"]
+        node.say(NOT_READY)
+    scene.old.close()
+    accept_without_types(scene.new)
+    take_last_tell(scene.new, stopped)
+
+
+def test_a_last_host_can_be_sent_away_again(scene):
+    stopped = stop_between_nodes(scene)
+    scene.old.welcome()
+    scene.old.take(OFFER)
+    scene.old.drain(GOODBYE, FIN_ACK, DONE, last_host=True)
+    scene.old.take(GOODBYE)
+    assert scene.old.accept()["stopping"]
+    serve_last_call(scene.old, stopped)
+
+
+def test_the_stop_of_a_last_host_ends_the_pause_between_attempts(scene):
+    scene.host()
+    scene.old.drain(FIN_ACK, DONE, last_host=True)
+    for node in (scene.new, scene.old):
+        node.hello()
+        node.say(OVERLOADED)
+    scene.old.take(GOODBYE)
+    scene.new.close()
+    stopped = scene.stop()
+    while not scene.old.hello().get("stopping"):
+        scene.old.say(OVERLOADED)
+    scene.old.welcome()
+    serve_last_call(scene.old, stopped)
+
+
+@pytest.mark.parametrize("scene", ["go", "java", "typescript"], indirect=True)
+def test_a_last_host_reports_the_losses_of_a_session_that_it_asked_for_before_its_stop(scene):
+    scene.host()
+    scene.old.drain(FIN_ACK, DONE, last_host=True)
+    scene.new.hello()
+    stopped = scene.stop()
+    assert not scene.runner.call("lost", worker=scene.label)["lost"]
+    scene.new.welcome()
+    serve_last_call(scene.new, stopped, [GOODBYE, 0, None, {"t_none": 2}])
+    assert scene.runner.call("lost", worker=scene.label)["lost"] == {"t_none": 2}
 
 
 def test_two_stops_at_once_both_return(scene):
