@@ -1,4 +1,6 @@
-"""Subscriptions while the first database, which has their list, is down."""
+"""The first database is down, which has the list of subscriptions and the history of releases."""
+
+from dataclasses import make_dataclass
 
 import pytest
 import shardbus
@@ -100,3 +102,44 @@ def test_a_node_that_rejoins_writes_unless_it_has_missed_the_first_subscription(
         c.kill()
         site.allow_first(True)
         assert site.received("ann") == written
+
+
+def cart(*fields):
+    @shardbus.define("cart", shards=1)
+    class Cart:
+        state: make_dataclass("Items", [(name, int, 0) for name in ("count", *fields)])
+
+        def add(self):
+            self.state.count += 1
+            return self.state.count
+
+    return Cart
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("upgraded", [False, True])
+def test_a_sole_host_that_rejoins_serves_unless_it_has_missed_a_release(server, upgraded):
+    def add(timeout=TIMEOUT):
+        return a.client.entity("cart", "").ask_future("add", timeout=timeout)
+
+    with Site(server) as site:
+        a = site.bring_up()
+        site.add("b")
+        c = site.add("c")
+        site.worker(c, [cart()])
+        site.wait(types=["cart"])
+        assert add().result() == 1
+        a.ctl_json("store", "move", "cart", "--to", "second", "--store", site.url)
+        assert add().result() == 2
+        c.pause()
+        wait_until(lambda: len(a.admin("members")) == 2, "c is removed")
+        if upgraded:
+            with shardbus.Worker(a.address, [cart("coupon")]):
+                assert add().result() == 3
+        site.allow_first(False)
+        c.resume()
+        site.wait(types=["cart"])
+        if upgraded:
+            assert add(timeout=10).exception()
+        else:
+            assert add().result() == 3

@@ -66,6 +66,10 @@ class TypeReleases {
   [[nodiscard]] bool has_unstored() const { return unstored_; }
   // 0 unless it has been read from the store.
   [[nodiscard]] std::uint64_t revision() const { return is_current() ? stored_.revision : 0; }
+  // The latest that this node has read or hears of.
+  [[nodiscard]] std::uint64_t newest_revision() const {
+    return std::max(stored_.revision, others_.newest_revision);
+  }
   // Whether the history is stored, and every hosting node has read it.
   [[nodiscard]] bool is_known_to_all() const {
     return is_current() && !unstored_ && !is_outdated();

@@ -161,8 +161,9 @@ std::string list_releases(DataParts& parts, const std::string& wanted) {
   }
   std::string answer;
   ReleaseAnswer out(answer);
-  out.map(3);
+  out.map(4);
   out.key("node").str(parts.context.config.self.name);
+  out.key("revision").uint(parts.release_keeper.newest_revision(wanted));
   std::set<std::string> all(names.begin(), names.end());
   for (std::uint32_t index = 0; index < parts.catalog.size(); ++index)
     all.insert(parts.catalog.at(index).name);

@@ -21,6 +21,18 @@ release::DescriptionPtr description_in(std::string_view reply) {
   return found;
 }
 
+// A member that does not answer may know any revision. One before 0.4.0 knows none.
+std::uint64_t revision_in(const ReplyView& reply) {
+  if (!reply.ok()) return reply.error == Errc::no_such_method ? 0 : UINT64_MAX;
+  wire::Cursor in(reply.payload);
+  std::uint64_t revision = UINT64_MAX;
+  wire::read_map(in, [&](std::string_view key) {
+    if (key == "revision") revision = in.uint();
+    return key == "revision";
+  });
+  return revision;
+}
+
 }  // namespace
 
 ReleaseKeeper::ReleaseKeeper(DataContext& context, Parts parts)
@@ -98,7 +110,7 @@ void ReleaseKeeper::read() {
     for (const std::string& type : types) {
       if (!found || found->contains(type))
         parts_.catalog.end_reading_releases(type, found.has_value());
-      if (!found) use_inherited(type);
+      if (!found) confirm_inherited(type);
     }
     next_attempt_ = not_before_ =
         context_.now + (found ? kReleaseRetry : kReleaseRetryAfterFailure);
@@ -126,12 +138,33 @@ void ReleaseKeeper::succeed(const ReleaseKeeper& former) {
   }
 }
 
-// If the other hosts name no other history, this node knows as much as one that has never left.
-void ReleaseKeeper::use_inherited(const std::string& type) {
+std::uint64_t ReleaseKeeper::newest_revision(const std::string& type) const {
+  const auto known = parts_.catalog.releases().find(type);
+  const auto inherited = inherited_.find(type);
+  return std::max(known == parts_.catalog.releases().end() ? 0 : known->second.newest_revision(),
+                  inherited == inherited_.end() ? 0 : inherited->second.revision);
+}
+
+// Every member follows the histories, also of types that it does not host. If none knows a later
+// one, this node knows as much as one that has never left.
+void ReleaseKeeper::confirm_inherited(const std::string& type) {
+  if (!inherited_.contains(type) || context_.joining || !confirming_.insert(type).second) return;
+  const std::vector<NodeInfo> peers = parts_.links.nodes();
+  if (peers.empty()) return use_inherited(type, 0);
+  const auto answers = std::make_shared<std::vector<std::uint64_t>>();
+  for (const NodeInfo& peer : peers) {
+    ask(peer.name, "releases", {{"type", type}},
+        [this, type, answers, all = peers.size()](const ReplyView& reply) {
+          answers->push_back(revision_in(reply));
+          if (answers->size() == all) use_inherited(type, std::ranges::max(*answers));
+        });
+  }
+}
+
+void ReleaseKeeper::use_inherited(const std::string& type, std::uint64_t newest) {
+  confirming_.erase(type);
   const auto found = inherited_.find(type);
-  const HostedType* const others = parts_.catalog.known(type);
-  if (found == inherited_.end() || context_.joining || others == nullptr ||
-      others->workers.history != found->second.revision)
+  if (found == inherited_.end() || std::max(newest, newest_revision(type)) > found->second.revision)
     return;
   parts_.catalog.set_stored_releases(type, std::move(found->second));
   inherited_.erase(found);

@@ -34,6 +34,8 @@ class ReleaseKeeper {
   void change(const std::string& type, Edit edit, std::function<void(Status)> done);
   // For a new incarnation of the node, which may find the first database down.
   void succeed(const ReleaseKeeper& former);
+  // The latest revision of the type's history that this node or a former incarnation knows of.
+  [[nodiscard]] std::uint64_t newest_revision(const std::string& type) const;
 
  private:
   struct Change {
@@ -45,7 +47,8 @@ class ReleaseKeeper {
   void apply(const std::string& name);
   void refuse_hosts(TypeInfo& type);
   void read();
-  void use_inherited(const std::string& type);
+  void confirm_inherited(const std::string& type);
+  void use_inherited(const std::string& type, std::uint64_t newest);
   bool write();
   void on_written(const ReleaseStore::Histories& written, const Status& outcome);
   void end_changes(const Status& outcome);
@@ -60,6 +63,7 @@ class ReleaseKeeper {
   ReleaseStore store_;
   std::set<std::string> unchecked_;    // types whose history is to be read before it is written
   ReleaseStore::Histories inherited_;  // until the type's history has been read
+  std::set<std::string> confirming_;   // the members are being asked about these
   std::vector<Change> changes_, being_written_;
   Time next_attempt_ = kNever;
   Time not_before_{};
