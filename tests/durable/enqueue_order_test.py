@@ -16,9 +16,14 @@ class List:
 
 
 def deliver(peer, *messages):
-    """Sends (item, the item before) as a queue would, in one frame. Gives the kinds of answer."""
+    """Sends (item, the item before) as a queue would, in one frame. Gives the kinds of answer.
+
+    None as the item before makes it an ordinary ask.
+    """
     def envelope(item, after):
-        headers = {"op": item, "$outbox": True, "$tries": [0, 0, 0], "$after": after.encode()}
+        headers = {"op": item}
+        if after is not None:
+            headers |= {"$outbox": True, "$tries": [0, 0, 0], "$after": after.encode()}
         return pack(ASK, 0, 1, "list", b"", "put", None, None, 60_000, 0, headers,
                     msgpack.packb({"item": item}))
 
@@ -35,3 +40,13 @@ def test_none_overtakes_a_message_that_was_repeated_while_it_ran_and_then_failed
             answers = deliver(peer, (first, ""), (failing, first), (failing, first))
             assert answers == [REPLY, ERROR, ERROR]
             assert deliver(peer, (f"third {turn}", failing)) == [ERROR]
+
+
+def test_none_overtakes_a_message_whose_id_an_open_ask_has_too(cluster, database):
+    node = cluster.add("a", "--builtin-types=false", "--store", database.url)
+    cluster.worker(node, [List])
+    with RawPeer(node.address) as peer:
+        for turn in range(30):
+            second = f"second {turn}"
+            assert deliver(peer, (second, None), (second, "not applied")) == [REPLY, REPLY]
+            assert deliver(peer, (f"third {turn}", second)) == [ERROR]
