@@ -195,6 +195,7 @@ struct Hello {
   bool enqueue = false;         // the feature, ENQUEUE.md
   std::uint32_t addresses = 0;  // client: how many nodes it can reach; 0: it does not say
   bool drop = false;            // the feature, DURABLE.md
+  bool stopping = false;        // worker: it comes only to finish its types' work, CLOSE.md
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 

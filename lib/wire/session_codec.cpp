@@ -116,6 +116,8 @@ bool read_hello_wish(Cursor& in, std::string_view key, Hello& out) {
     read_process(in, out.process);
   } else if (key == "addresses") {
     out.addresses = in.narrow<std::uint32_t>();
+  } else if (key == "stopping") {
+    out.stopping = in.boolean();
   } else if (key == "table") {
     out.wants_table = in.boolean();
   } else if (key == "credit") {
@@ -210,7 +212,7 @@ void encode(std::string& out, const Hello& hello) {
   to.envelope(Kind::hello, 1);
   to.map((hello.to == kNoNode ? 9U : 10U) + (hello.lifecycle ? 1U : 0U) +
          (hello.behaviours.empty() ? 0U : 1U) + (described ? 1U : 0U) +
-         (hello.addresses > 0 ? 1U : 0U));
+         (hello.addresses > 0 ? 1U : 0U) + (hello.stopping ? 1U : 0U));
   to.str("version");
   to.array(2);
   to.uint(hello.major);
@@ -235,6 +237,10 @@ void encode(std::string& out, const Hello& hello) {
   if (hello.addresses > 0) {
     to.str("addresses");
     to.uint(hello.addresses);
+  }
+  if (hello.stopping) {
+    to.str("stopping");
+    to.boolean(true);
   }
   if (described) {
     to.str("process");

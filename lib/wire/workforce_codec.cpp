@@ -161,6 +161,12 @@ WorkerStop decode_stop(const Envelope& offer) {
   return {.time = std::chrono::milliseconds(ms)};
 }
 
+void encode_drain(std::string& out, bool last_host) {
+  Writer to(out);
+  to.envelope(Kind::drain, last_host ? 1 : 0);
+  if (last_host) to.boolean(true);
+}
+
 void encode_goodbye(std::string& out, const StopLosses& lost) {
   Writer to(out);
   if (lost.states.empty() && lost.tells == 0) return to.envelope(Kind::goodbye, 0);

@@ -31,6 +31,9 @@ struct StopLosses {
 };
 void encode_goodbye(std::string& out, const StopLosses& lost);
 
+// `last_host`: no node that stays hosts one of this worker's types.
+void encode_drain(std::string& out, bool last_host);
+
 // The payload for the hook.
 std::string encode_dead_letter(const store::OutboxMessage& message, Errc code,
                                std::string_view text);

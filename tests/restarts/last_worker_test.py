@@ -165,6 +165,21 @@ def test_a_worker_that_stops_with_its_node_finishes_them(declare):
     assert site.seen == site.sent
 
 
+def test_a_worker_that_stops_while_it_looks_for_another_node_finishes_them():
+    with Backlog(size=0) as site:
+        worker = site.fill()
+        site.stop_a()
+        wait_until(lambda: not site["a"].admin("workers")["workers"], "the worker is sent away")
+        site.ask(0).result()  # it is taken back for this, and then sent away for longer
+        wait_until(lambda: not site["a"].admin("workers")["workers"])
+        for number in range(1, 100):
+            site["b"].client.entity("slow", "").tell("take", {"number": number})
+        site["b"].client.flush(PATIENCE)
+        assert not worker.stop(PATIENCE).cut_work
+        assert site.seen == list(range(100)) and site.hooks[-1] == 100
+        assert site["a"].wait_ended() == 0
+
+
 def test_a_durable_type_loses_none_if_its_worker_stops_before_the_node():
     with Postgres() as server, Backlog("--store", server.url, declare=shardbus.define) as site:
         assert site.fill().stop(PATIENCE).clean

@@ -300,6 +300,9 @@ void add_close(Samples& samples) {
   hello.lifecycle = hello.close = hello.enqueue = true;
   hello.addresses = 3;
   samples.add("hello: close and enqueue", encoded(hello));
+  hello.role = wire::Role::worker;
+  hello.stopping = true;
+  samples.add("hello: a stopping worker", encoded(hello));
   for (const auto& [name, kind] : {std::pair{"drain", Kind::drain},
                                    {"fin", Kind::fin},
                                    {"fin_ack", Kind::fin_ack},

@@ -73,8 +73,10 @@ LastWorkers::Verdict LastWorkers::on_hello(const wire::Hello& hello) {
   const auto is_only_here = [this](const HostedType& type) {
     return !catalog_.hosted_elsewhere(type.name);
   };
-  if (std::ranges::any_of(hello.types, is_only_here))
+  if (std::ranges::any_of(hello.types, is_only_here)) {
     expected_until_ = context_.now + context_.config.unknown_type_wait;
+    if (hello.stopping) return take_back(hello, "it is the last host of a type, and is stopping");
+  }
   if (std::ranges::none_of(entities_.table.works(), needs_it)) return Verdict::unneeded;
   const bool is_new = refused_.size() < kRefusedMax &&
                       refused_.insert(fnv1a64(hello.process.id, fnv1a64(hello.node.name))).second;
@@ -85,10 +87,13 @@ LastWorkers::Verdict LastWorkers::on_hello(const wire::Hello& hello) {
     backlog_until_ = context_.now;
   }
   if (phase_ == Phase::sent_again && others_stay_) phase_ = Phase::staying;
+  return take_back(hello, "messages wait for it, and it has found no other node");
+}
+
+LastWorkers::Verdict LastWorkers::take_back(const wire::Hello& hello, const std::string& reason) {
   logged_wait_ = false;
-  context_.listener->log(
-      LogLevel::info, "worker.taken_back",
-      "worker=" + hello.node.name + " reason=messages wait for it, and it has found no other node");
+  context_.listener->log(LogLevel::info, "worker.taken_back",
+                         "worker=" + hello.node.name + " reason=" + reason);
   return Verdict::taken_back;
 }
 

@@ -44,6 +44,7 @@ class LastWorkers {
 
   void send_when_due();
   void retire_all();
+  Verdict take_back(const wire::Hello& hello, const std::string& reason);
   [[nodiscard]] bool is_stranded(const Work& work) const;
   [[nodiscard]] const Work* find_unhosted_work() const;
   [[nodiscard]] bool has_backlog(bool with_running) const;

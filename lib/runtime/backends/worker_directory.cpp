@@ -304,8 +304,11 @@ void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   if (!worker.types.empty()) withdraw_types(worker, true);
   worker.drops.flush(sessions_, worker.session);
   FrontSession* const session = sessions_.find(worker.session);
+  const auto has_no_other_host = [this](const auto& offer) {
+    return node_leaves_ && !catalog_.hosted_elsewhere(offer.second.name);
+  };
   if (!std::exchange(worker.stops, false) && session != nullptr && session->close)
-    return sessions_.drain(*session);
+    return sessions_.drain(*session, std::ranges::any_of(worker.offers, has_no_other_host));
   std::string envelope;
   wire::encode_goodbye(envelope, losses_of(worker));
   sessions_.send_raw(worker.session, envelope);

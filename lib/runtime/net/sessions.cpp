@@ -6,6 +6,7 @@
 #include "runtime/net/unsent_states.hpp"
 
 #include "wire/lifecycle_codec.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -91,10 +92,12 @@ void Sessions::signal(FrontSession& session, wire::Kind kind) {
   commit(session);
 }
 
-void Sessions::drain(FrontSession& session) {
+void Sessions::drain(FrontSession& session, bool last_host) {
   if (!session.closing.drain()) return;
   closing_[session.number] = &session;
-  signal(session, wire::Kind::drain);
+  (void)begin(session);
+  wire::encode_drain(session.batch, last_host);
+  commit(session);
 }
 
 bool Sessions::has_unread(const FrontSession& session) const {

@@ -185,7 +185,7 @@ class Sessions {
   bool widen(DrainScope scope) { return std::exchange(scope_, std::max(scope_, scope)) < scope; }
   [[nodiscard]] DrainScope scope() const { return scope_; }
   // Sends DRAIN once. The session must have the feature.
-  void drain(FrontSession& session);
+  void drain(FrontSession& session, bool last_host = false);
   // Those that have had DRAIN, by number.
   [[nodiscard]] const std::map<std::uint64_t, FrontSession*>& closing() const { return closing_; }
   // Sends an envelope without a body.

@@ -166,7 +166,8 @@ async def host(command, timeout):
 
 async def stop(command, timeout):
     exact = command.get("deadline_ms", 0) / 1000
-    report = await asyncio.to_thread(WORKERS.pop(command["worker"]).stop, exact or timeout or 30)
+    report = await asyncio.to_thread(WORKERS[command["worker"]].stop, exact or timeout or 30)
+    WORKERS.pop(command["worker"], None)
     if exact and not dataclasses.replace(report, lost_states={}).clean:
         raise shardbus.UncleanStop(str(report))
 

@@ -20,6 +20,7 @@ from ..error_table import (ConfigMismatch, Malformed, NotAuthorised, NotReady, O
                            TooLarge, UnknownOutcome, VersionMismatch)
 from ..errors import error_from_code
 from .goodbye_0_3 import TimedGoodbye
+from .last_round import LastRound
 from .outbox import Free
 from .paused_targets import PausedTargets
 from .rejections import Rejections
@@ -87,6 +88,7 @@ class Session(Channel):
         self._goodbye: Optional[TimedGoodbye] = None
         self._stops_at = math.inf
         self._giving_back = False
+        self._last_round = LastRound()
         self.replies_cut = 0  # by a worker's stop: unsent, or not known to have been read
         # Of a worker: until then nobody else has its entities, should the node stand still.
         self.lease_until = math.inf
@@ -120,9 +122,14 @@ class Session(Channel):
         return self._rejections.moving
 
     @property
+    def owes_work(self) -> bool:
+        """Whether messages may wait for a stopping worker that its node has sent away."""
+        return self._giving_back and self._last_round.open and self.state != "stopped"
+
+    @property
     def wants_node(self) -> bool:
-        """A stopping worker connects again only for what a DRAIN has kept it from sending."""
-        return not self._giving_back or (self.moving and bool(self.outbox.waiting))
+        """A stopping worker connects again only for what a DRAIN has kept it from doing."""
+        return not self._giving_back or self.owes_work or (self.moving and bool(self.outbox.waiting))
 
     def begin_move(self) -> None:
         self._rejections.begin_move()
@@ -172,8 +179,10 @@ class Session(Channel):
         timed = deadline < math.inf and self.state == "open" and self.welcome.close
         time_left = [int(min(max(deadline - now, 0) * 1000, 2 ** 32 - 1))] if timed else []
         self.send(wire.envelope(Kind.OFFER, [], *time_left))
+        if self.owes_work and self.state == "closed":
+            self.rebuild_at = now
         # The next node may already have the HELLO, and then gives us entities.
-        return self.state == "open" or (self.state == "greeting" and self.moving)
+        return self.state == "open" or self.owes_work or (self.state == "greeting" and self.moving)
 
     def take_back(self) -> list:
         """Gives the calls that were not sent, in order, and forgets them."""
@@ -211,6 +220,8 @@ class Session(Channel):
             return
         self.address, self._more_records = address, more_records
         self.rebuild_at = None
+        if self.owes_work:
+            self._last_round.attempt_began(address, more_records)
         self._greet(now)
 
     def disconnected(self, now: float) -> None:
@@ -278,7 +289,9 @@ class Session(Channel):
         self._close(now + self._rejections.short_pause(self._more_records))
 
     def _hello(self) -> bytes:
-        # A stopping worker connects only to deliver what it has left.
+        if self.owes_work:
+            return hello(self.settings, stopping=True)
+        # Any other stopping worker connects only to deliver what it has left.
         return hello(self.settings._replace(types=(), behaviours=None) if self._giving_back
                      else self.settings)
 
@@ -295,6 +308,7 @@ class Session(Channel):
         self.welcome, self.payload_limit = welcome, welcome.payload_bytes
         self.rejection = None
         self._rejections.session_opened()
+        self._last_round = LastRound()
         self.rebuild_at = None
         self._ticked_at = self._pinged_at = self._sent_at = now
         self._pings.clear()
@@ -341,6 +355,7 @@ class Session(Channel):
     def _close(self, rebuild_at: float) -> None:
         refused = self.state == "greeting"
         self.state = "closed"
+        self._last_round.attempt_failed()
         self.rebuild_at = rebuild_at if self.wants_node else None
         self._out.clear()
         if refused:
@@ -368,12 +383,14 @@ class Session(Channel):
         else:
             self._greet(now)
 
-    def _take_drain(self, now: float) -> None:
+    def _take_drain(self, last_host: bool, now: float) -> None:
         if self.state != "open" or not self.welcome.close:
             return
         LOG.info("%s closes the session; moving to the next node", self.peer)
+        self._last_round = LastRound(self.settings.addresses if last_host else ())
+        on_goodbye = (lambda _: None) if last_host else self.handler.given_back
         closing = ClosingSession(self, self._closing_changed,
-                                 self.handler.given_back if self._giving_back else None)
+                                 on_goodbye if self._giving_back else None)
         self.closing += (closing,)
         self.outbox.holds_calls = True
         self.paused.replace(())
@@ -456,7 +473,7 @@ class Session(Channel):
         elif kind == Kind.GOODBYE:
             self._take_goodbye(value, now)
         elif kind == Kind.DRAIN:
-            self._take_drain(now)
+            self._take_drain(value, now)
         elif kind == Kind.CREDIT:
             self.outbox.grant(value)
             self.flush(now)

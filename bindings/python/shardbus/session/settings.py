@@ -33,7 +33,7 @@ class Settings(NamedTuple):
     other_addresses: tuple[str, ...] = ()  # that the client knows, but this session does not try
 
 
-def hello(own: Settings) -> bytes:
+def hello(own: Settings, stopping: bool = False) -> bytes:
     fields: dict[str, Any] = {
         "version": [1, 0], "role": own.role, "cluster": own.cluster, "sender": own.sender,
         "name": own.name, "max_batch": own.max_batch,
@@ -43,6 +43,8 @@ def hello(own: Settings) -> bytes:
         fields["behaviours"] = own.behaviours
     if own.process:
         fields["process"] = own.process
+    if stopping:
+        fields["stopping"] = True
     if own.table:
         fields["table"] = True
         fields["features"].append(wire.MAPS)

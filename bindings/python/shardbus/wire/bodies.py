@@ -274,6 +274,11 @@ def parse_goodbye(envelope: Envelope) -> StopLosses | None:
                       as_int(tells))
 
 
+def parse_drain(envelope: Envelope) -> bool:
+    """Returns whether this worker is the last host of a type."""
+    return bool(envelope.body) and envelope.body[0] is True
+
+
 def parse_credit(envelope: Envelope) -> tuple[int, int]:
     return _credit(envelope.body)
 
@@ -365,6 +370,7 @@ PARSERS = {
     Kind.DEACTIVATE: parse_turn, Kind.CANCEL: parse_cancel, Kind.PART: parse_part,
     Kind.PART_ACK: parse_part_ack, Kind.PRESSURE: parse_pressure, Kind.ABORT: parse_abort,
     Kind.GOODBYE: parse_goodbye, Kind.CLOCK: parse_clock, Kind.DROP: parse_drop,
+    Kind.DRAIN: parse_drain,
 }
 
 

@@ -82,7 +82,7 @@ class WorkerProtocol(Handler):
         self._answers_from = 1  # except replies from this epoch on: no session was lost since
         self.ask_capacity = 0  # at the last node; it holds while the worker moves to the next
         self.finish_up_to = math.inf  # the last arrival that a leaving worker handles itself
-        self._left: threading.Event | None = None  # exists once the worker is leaving
+        self._stops: list[threading.Event] = []  # one for each call that waits for its end
         self.leaving = self._node_has_all = False
         self.losses = Losses(self.session, worker.link.queue.tells)  # since it began to leave
         # The epoch and number of the newest activation that was discarded after it had ended.
@@ -132,7 +132,7 @@ class WorkerProtocol(Handler):
         self.worker.link.call(self.lease_renewed)
 
     def given_back(self, losses: StopLosses | None) -> None:
-        if self._left is not None:
+        if self.leaving and not self.session.owes_work:
             if losses is not None:
                 self.losses.without_host.update(losses.states)
                 self.losses.unhandled_tells = losses.tells
@@ -215,8 +215,12 @@ class WorkerProtocol(Handler):
                         "ended (%d so far)", self.session.counters["replies_dropped"])
 
     def idle(self) -> None:
-        if self._left and self._node_has_all and not any(mode.busy for mode in self._modes):
-            self._left.set()
+        if self._node_has_all and not any(mode.busy for mode in self._modes):
+            self._end_stops()
+
+    def _end_stops(self) -> None:
+        while self._stops:
+            self._stops.pop().set()
 
     # --- from the worker, as it stops ---
 
@@ -226,7 +230,8 @@ class WorkerProtocol(Handler):
         There may be no other host, so the oldest window of messages is still handled here. The
         whole backlog could outlast the node's handoff_timeout, which would lose the state.
         """
-        self._left, self.leaving = left, True
+        self._stops.append(left)
+        self.leaving = True
         self.losses.begin()
         window = self.session.settings.credit[0]
         oldest = sorted(arrival for mode in self._modes for arrival in mode.unfinished())
@@ -248,3 +253,4 @@ class WorkerProtocol(Handler):
                     ", ".join(names) or "none")
         for mode in self._modes:
             mode.drop_all()
+        self._end_stops()
