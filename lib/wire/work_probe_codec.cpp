@@ -5,7 +5,7 @@
 namespace shardbus::wire {
 namespace {
 
-constexpr std::uint32_t kWaveItems = 9;
+constexpr std::uint32_t kWaveItems = 10;
 
 void write_type_names(Writer& to, const std::vector<std::string>& types) {
   to.array(static_cast<std::uint32_t>(types.size()));
@@ -30,6 +30,7 @@ void encode(std::string& out, const WorkProbe& probe) {
   to.boolean(probe.holds_timers);
   write_type_names(to, probe.types);
   write_type_names(to, probe.upstream);
+  to.boolean(probe.awaits_callers);
 }
 
 Errc decode(const Envelope& in, WorkProbe& out) {
@@ -42,6 +43,7 @@ Errc decode(const Envelope& in, WorkProbe& out) {
   out.holds_timers = from.boolean();
   read_type_names(from, out.types);
   read_type_names(from, out.upstream);
+  out.awaits_callers = from.boolean();
   return from.error();
 }
 
@@ -57,6 +59,7 @@ void encode(std::string& out, const WorkReport& report) {
   to.boolean(report.hooks_due);
   write_type_names(to, report.staying);
   write_type_names(to, report.callers);
+  to.uint(report.caller_tells);
 }
 
 Errc decode(const Envelope& in, WorkReport& out) {
@@ -69,6 +72,7 @@ Errc decode(const Envelope& in, WorkReport& out) {
   out.hooks_due = from.boolean();
   read_type_names(from, out.staying);
   read_type_names(from, out.callers);
+  out.caller_tells = from.uint();
   return from.error();
 }
 

@@ -20,7 +20,7 @@ def stage(site, name):
             self.ctx = ctx
 
         def take(self, path: list[str], pause: float = 0, how: str = "tell"):
-            site.hurry.wait(pause)
+            site.hurry.wait(pause or (site.pause if path else 0))
             site.seen.append(name)
             if path:
                 getattr(self.ctx.entity(path[0], ""), how)("take", {"path": path[1:]})
@@ -40,10 +40,10 @@ class Shop(Cluster):
     def __init__(self):
         super().__init__("--builtin-types=false", f"--leave-timeout={NEVER}s", *PATIENT)
         self.seen, self.closed, self.hurry = [], [], threading.Event()
-        self.first_hook = lambda ctx: None
+        self.first_hook, self.pause = lambda ctx: None, 0
 
     def bring_up(self):
-        pool = self.enter_context(ThreadPoolExecutor())
+        self.pool = pool = self.enter_context(ThreadPoolExecutor())
         a, b = self.start("a", "b")
         self.worker(a, [stage(self, name) for name in ("cart", "order", "mail")])
         self.stock = self.worker(b, [stage(self, "stock")])
@@ -74,6 +74,25 @@ def test_it_waits_for_the_callers_of_its_callers_although_its_type_has_moved(sit
     site.send("cart", "order", "stock", count=3, pause=0.5)
     assert not successor.stop(PATIENCE).cut_work
     assert site.seen.count("stock") == 3
+
+
+@pytest.mark.parametrize("stops", ["worker", pytest.param("node", marks=pytest.mark.full)])
+@pytest.mark.parametrize("steps, pause", [(40, 0.1), pytest.param(0, 8, marks=pytest.mark.full)])
+def test_it_waits_for_a_long_chain_or_handler_among_its_callers(site, stops, steps, pause):
+    site.pause = pause if stops == "worker" else 2 * pause
+    site.send("order", *["order"] * steps, "stock")
+    assert site["b"].stop() == 0 if stops == "node" else not site.stop_stock().cut_work
+    assert site.seen[-1:] == ["stock"]
+
+
+def test_it_answers_clients_while_it_waits_for_such_a_chain(site):
+    site.pause = 0.1
+    site.send("order", *["order"] * 500, "stock")
+    stopped = site.pool.submit(site.stock.stop, NEVER)
+    wait_until(lambda: len(site.seen) > 30)
+    site["a"].client.entity("stock", "").ask("take", {"path": []}, timeout=20)
+    site.hurry.set()
+    assert not stopped.result(PATIENCE).cut_work and site.seen.count("stock") == 2
 
 
 def test_it_does_not_wait_for_a_type_that_never_called_it(site):

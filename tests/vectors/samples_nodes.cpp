@@ -135,9 +135,9 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
   stopping.stop = StopStage::working;
   samples.add("digest: stop", control(stopping));
   samples.add("work_probe",
-              encoded(WorkProbe{7, {1500, 0}, true, false, true, false, {"cart"}, {"user"}}));
+              encoded(WorkProbe{7, {1500, 0}, true, false, true, false, {"cart"}, {"user"}, true}));
   samples.add("work_report",
-              encoded(WorkReport{7, {1500, 2}, true, 900, 40, false, {"cart"}, {"user"}}));
+              encoded(WorkReport{7, {1500, 2}, true, 900, 40, false, {"cart"}, {"user"}, 12}));
   Digest alone;
   alone.cluster = "shop";
   alone.from = node_a();

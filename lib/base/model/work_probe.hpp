@@ -22,6 +22,7 @@ struct WorkProbe {
   bool holds_timers = false;
   std::vector<std::string> types = {};     // for which the asker seeks a host that stays
   std::vector<std::string> upstream = {};  // types whose messages count although their hosts stay
+  bool awaits_callers = false;  // also their longest handlers, and the tells between them
 };
 
 struct WorkReport {
@@ -33,6 +34,7 @@ struct WorkReport {
   bool hooks_due = false;
   std::vector<std::string> staying = {};  // of the probe's types
   std::vector<std::string> callers = {};  // further types that have called those of `upstream`
+  std::uint64_t caller_tells = 0;         // from entities to those, if the probe awaits callers
 };
 
 }  // namespace shardbus

@@ -9,7 +9,7 @@ namespace shardbus::core {
 
 void TerminationDetector::ask(WorkProbe question) {
   if (question.in_wave == question_.in_wave && question.upstream == question_.upstream &&
-      question.types == question_.types)
+      question.types == question_.types && question.awaits_callers == question_.awaits_callers)
     return;
   if (question.types != question_.types) members_.clear();
   question_ = std::move(question);
@@ -75,16 +75,18 @@ void TerminationDetector::on_report(NodeKey member, const WorkReport& report, Ti
 }
 
 void TerminationDetector::end_wave() {
-  bool calls = false, tells = false, hooks = false;
+  bool calls = false, tells = false, caller_tells = false, hooks = false;
   for (const auto& [key, member] : members_) {
     const auto &before = member.at_earlier_cut, &after = member.at_cut;
     calls |= !before || !after || before->arrivals != after->arrivals;
     tells |= !before || !after || before->entity_tells != after->entity_tells;
+    caller_tells |= !before || !after || before->caller_tells != after->caller_tells;
     hooks |= after && after->hooks_due;
   }
   ++waves_;
   waves_without_hooks_ = hooks ? 0 : waves_without_hooks_ + 1;
-  settled_ = !calls || (waves_ >= kWavesForCalls && !tells);
+  settled_ = !calls || (waves_ >= kWavesForCalls && !tells && !caller_tells);
+  was_told_ = tells;
   invariant(!settled_ || waves_ >= 2, "one wave cannot show that nothing is on its way");
   was_settled_ |= settled_;
   begin_wave();

@@ -16,14 +16,14 @@ namespace shardbus::core {
 // starts of two waves, nothing is queued or on its way, however slow the links are.
 //
 // A cluster that goes on serving is never that quiet. After kWavesForCalls waves, it is therefore
-// enough that no entity has told a stopping host anything.
+// enough that no entity has told a stopping host, or a caller that it awaits, anything.
 class TerminationDetector {
  public:
   static constexpr std::uint32_t kWavesForCalls = 8;
   static constexpr std::size_t kUpstreamMax = 256;  // all types of a cluster
 
-  // Of `question`, only `in_wave`, `for_node`, `types` and `upstream` count. The detector adds the
-  // direct and indirect callers to the last. A change starts the waves again.
+  // The detector sets the fields of `question` that differ between waves, and adds the direct and
+  // indirect callers to `upstream`. A change starts the waves again.
   void ask(WorkProbe question);
   void set_members(const std::vector<NodeKey>& members);
   // Call it after anything that may send messages without having received one, such as a hook.
@@ -38,8 +38,10 @@ class TerminationDetector {
   [[nodiscard]] bool settled() const { return settled_; }
   // Settled, and no member has hooks to run, which could send more.
   [[nodiscard]] bool finished() const { return settled_ && waves_without_hooks_ >= 2; }
-  // Whether only the tells between entities keep it from settling.
-  [[nodiscard]] bool follows_chains() const { return !settled_ && waves_ >= kWavesForCalls; }
+  // Whether the tells from entities to stopping hosts keep it from settling.
+  [[nodiscard]] bool follows_chains() const {
+    return !settled_ && waves_ >= kWavesForCalls && was_told_;
+  }
   [[nodiscard]] bool hooks_due() const;
   // Nothing if a member has yet to answer, and none has such a host.
   [[nodiscard]] std::optional<bool> has_staying_host(const std::string& type) const;
@@ -59,6 +61,7 @@ class TerminationDetector {
   std::map<NodeKey, Member> members_;
   std::uint32_t waves_ = 0, waves_without_hooks_ = 0;  // complete ones, since the restart
   bool settled_ = false, was_settled_ = false;
+  bool was_told_ = false;  // a stopping host, in the last complete wave
 };
 
 }  // namespace shardbus::core

@@ -78,7 +78,10 @@ void StoppingWorkers::find_last_types(Worker& worker, Stop& stop) {
     worker.last_of.insert(index);
     if (!stays) continue;
     question.in_wave = true;
-    if (!stop.hurries) question.upstream.push_back(type.name);
+    if (stop.hurries) continue;
+    question.upstream.push_back(type.name);
+    // A later tell to a durable type waits for the next worker.
+    question.awaits_callers |= stop.finish_by != kNever && !type.was_durable;
   }
   stop.detector->ask(std::move(question));
 }

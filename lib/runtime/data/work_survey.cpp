@@ -21,6 +21,10 @@ class WorkSurvey {
     return stopping_.contains(type.index) && !parts_.remote.workers().has_staying_host(type);
   }
 
+  [[nodiscard]] bool covers(const TypeInfo& type) const {
+    return stops(type) || std::ranges::count(probe_.upstream, type.name) > 0;
+  }
+
   [[nodiscard]] bool hooks_due() const {
     if (probe_.for_node) return parts_.entities.moves.owes_last_hooks();
     return parts_.remote.stopping().has_work_for_hooks();
@@ -44,10 +48,6 @@ class WorkSurvey {
   }
 
  private:
-  [[nodiscard]] bool covers(const TypeInfo& type) const {
-    return stops(type) || std::ranges::count(probe_.upstream, type.name) > 0;
-  }
-
   [[nodiscard]] bool gets_a_host(const TypeInfo& type) const {
     WorkerDirectory& workers = parts_.remote.workers();
     if (!parts_.standing.leaving && (type.local || !workers.hosts_of(type).empty())) return true;
@@ -63,14 +63,22 @@ class WorkSurvey {
     return parts_.context.now - turn.since > parts_.context.config.handoff_timeout + 2 * usual;
   }
 
-  // A stopping host has a deadline. One that stays has none, so it counts only while it advances.
+  // The worker that asks may have left this node a moment ago, and its new node's digest be late.
+  [[nodiscard]] bool follows_asker(const TypeInfo& type) const {
+    return parts_.standing.leaving && parts_.standing.others_stay && !type.hosted() &&
+           std::ranges::count(probe_.types, type.name) > 0;
+  }
+
+  // Unless a deadline bounds the wait, work counts only while it advances.
   [[nodiscard]] bool can_finish(Work& work) const {
     const TypeInfo& type = *work.shard->kind.info;
     const Pause pause = work.shard->pause;
     if (!covers(type)) return false;
-    if (work.lacks_host()) return pause == Pause::no_host && gets_a_host(type);
+    if (work.lacks_host())
+      return pause == Pause::no_host && (gets_a_host(type) || follows_asker(type));
     if (!stops(type)) {
-      return pause != Pause::no_store && pause != Pause::no_lease && !is_stuck(work);
+      return pause != Pause::no_store && pause != Pause::no_lease &&
+             (probe_.awaits_callers || !is_stuck(work));
     }
     const auto found = stopping_.find(type.index);
     if (found == stopping_.end()) return true;
@@ -134,7 +142,11 @@ WorkReport survey_work(DataParts& parts, const WorkProbe& probe) {
   report.arrivals = context.counted(Count::delivered);
   report.hooks_due = survey.hooks_due();
   for (EntityKind& kind : parts.entities.table.kinds()) {
-    if (kind.info == nullptr || !survey.stops(*kind.info)) continue;
+    if (kind.info == nullptr || !survey.covers(*kind.info)) continue;
+    if (!survey.stops(*kind.info)) {
+      if (probe.awaits_callers) report.caller_tells += kind.entity_tells;
+      continue;
+    }
     // Otherwise they wait in their mailboxes for the next worker.
     if (kind.durable == nullptr || parts.standing.leaving) report.entity_tells += kind.entity_tells;
     if (probe.holds_timers && context.config.test == nullptr)

@@ -53,8 +53,10 @@ WorkProbe question_of_node(DataParts& parts) {
         std::ranges::none_of(type.shards, [](const Shard& shard) { return shard.region.owns(); }))
       continue;
     question.in_wave = true;
-    if (type.info->hosted() || parts.remote.last_workers().may_return())
-      question.upstream.push_back(type.name);
+    if (!type.info->hosted() && !parts.remote.last_workers().may_return()) continue;
+    question.upstream.push_back(type.name);
+    question.awaits_callers |=
+        parts.entities.deadlines.patient_until() != kNever && !type.info->was_durable;
   }
   return question;
 }

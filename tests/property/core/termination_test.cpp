@@ -51,7 +51,7 @@ class WaveWorld {
   };
   struct Member {
     std::deque<Tell> mailbox, sent;
-    std::uint64_t arrivals = 0, tells = 0;
+    std::uint64_t arrivals = 0, tells = 0, caller_tells = 0;
   };
 
   Member& any() { return members_[random_.below(members_.size())]; }
@@ -71,7 +71,7 @@ class WaveWorld {
     from.sent.pop_front();
     if (fault_ == WaveFault::no_counters) return;
     ++to.arrivals;
-    ++to.tells;
+    ++(random_.chance(0.5) ? to.tells : to.caller_tells);
   }
 
   [[nodiscard]] WorkReport answer(const Member& member, const WorkProbe& probe) const {
@@ -83,7 +83,12 @@ class WaveWorld {
     const bool waits = fault_ != WaveFault::no_wait_for_handlers && has_older(member.mailbox, cut);
     if (barrier == 0 && !waits) barrier = step_;
     const bool sends = fault_ != WaveFault::no_barrier && has_older(member.sent, barrier);
-    return {probe.id, {cut, barrier}, barrier != 0 && !sends, member.arrivals, member.tells};
+    return {.id = probe.id,
+            .progress = {cut, barrier},
+            .done = barrier != 0 && !sends,
+            .arrivals = member.arrivals,
+            .entity_tells = member.tells,
+            .caller_tells = member.caller_tells};
   }
 
   void send_probe(std::size_t to) {
