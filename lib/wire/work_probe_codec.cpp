@@ -5,7 +5,7 @@
 namespace shardbus::wire {
 namespace {
 
-constexpr std::uint32_t kWaveItems = 10;
+constexpr std::uint32_t kProbeItems = 10, kReportItems = 11;
 
 void write_type_names(Writer& to, const std::vector<std::string>& types) {
   to.array(static_cast<std::uint32_t>(types.size()));
@@ -20,7 +20,7 @@ void read_type_names(Cursor& from, std::vector<std::string>& out) {
 
 void encode(std::string& out, const WorkProbe& probe) {
   Writer to(out);
-  to.envelope(Kind::work_probe, kWaveItems);
+  to.envelope(Kind::work_probe, kProbeItems);
   to.uint(probe.id);
   to.uint(probe.progress.cut);
   to.uint(probe.progress.barrier);
@@ -34,7 +34,7 @@ void encode(std::string& out, const WorkProbe& probe) {
 }
 
 Errc decode(const Envelope& in, WorkProbe& out) {
-  Cursor from = body_of(in, kWaveItems);
+  Cursor from = body_of(in, kProbeItems);
   out.id = from.uint();
   out.progress = {from.uint(), from.uint()};
   out.in_wave = from.boolean();
@@ -49,7 +49,7 @@ Errc decode(const Envelope& in, WorkProbe& out) {
 
 void encode(std::string& out, const WorkReport& report) {
   Writer to(out);
-  to.envelope(Kind::work_report, kWaveItems);
+  to.envelope(Kind::work_report, kReportItems);
   to.uint(report.id);
   to.uint(report.progress.cut);
   to.uint(report.progress.barrier);
@@ -60,10 +60,11 @@ void encode(std::string& out, const WorkReport& report) {
   write_type_names(to, report.staying);
   write_type_names(to, report.callers);
   to.uint(report.caller_tells);
+  to.uint(report.inputs);
 }
 
 Errc decode(const Envelope& in, WorkReport& out) {
-  Cursor from = body_of(in, kWaveItems);
+  Cursor from = body_of(in, kReportItems);
   out.id = from.uint();
   out.progress = {from.uint(), from.uint()};
   out.done = from.boolean();
@@ -73,6 +74,7 @@ Errc decode(const Envelope& in, WorkReport& out) {
   read_type_names(from, out.staying);
   read_type_names(from, out.callers);
   out.caller_tells = from.uint();
+  out.inputs = from.uint();
   return from.error();
 }
 

@@ -140,6 +140,6 @@ def test_a_sole_host_that_rejoins_serves_unless_it_has_missed_a_release(server, 
         c.resume()
         site.wait(types=["cart"])
         if upgraded:
-            assert add(timeout=10).exception()
+            assert isinstance(add(timeout=10).exception(), shardbus.StoreUnavailable)
         else:
             assert add().result() == 3

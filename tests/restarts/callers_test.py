@@ -87,12 +87,12 @@ def test_it_waits_for_a_long_chain_or_handler_among_its_callers(site, stops, ste
 
 def test_it_answers_clients_while_it_waits_for_such_a_chain(site):
     site.pause = 0.1
-    site.send("order", *["order"] * 500, "stock")
+    site.send("order", *["order"] * 20, "stock", *["order"] * 500, "stock")
     stopped = site.pool.submit(site.stock.stop, NEVER)
     wait_until(lambda: len(site.seen) > 30)
     site["a"].client.entity("stock", "").ask("take", {"path": []}, timeout=20)
     site.hurry.set()
-    assert not stopped.result(PATIENCE).cut_work and site.seen.count("stock") == 2
+    assert not stopped.result(PATIENCE).cut_work and site.seen.count("stock") == 3
 
 
 def test_it_does_not_wait_for_a_type_that_never_called_it(site):
@@ -100,19 +100,20 @@ def test_it_does_not_wait_for_a_type_that_never_called_it(site):
     assert not site.stop_stock().cut_work
 
 
-def test_steady_asks_from_a_host_that_stays_do_not_hold_it(site):
+@pytest.mark.parametrize("path, how", [(["order", "stock"], "ask"), (["cart", "order"], "tell")])
+def test_steady_calls_from_a_host_that_stays_do_not_hold_it(site, path, how):
     def produce():
         sent = 0
         while not site.hurry.is_set():
             if sent < site.seen.count("order") + 10:  # a backlog that grows would prolong the stop
-                site.send("order", "stock", how="ask")
+                site.send(*path, how=how, pause=0.02)
                 sent += 1
             time.sleep(0.01)
 
     producer = threading.Thread(target=produce)
     producer.start()
     try:
-        wait_until(lambda: "stock" in site.seen)
+        wait_until(lambda: path[-1] in site.seen)
         assert not site.stop_stock().cut_work
     finally:
         site.hurry.set()

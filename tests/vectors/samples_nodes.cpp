@@ -137,7 +137,7 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
   samples.add("work_probe",
               encoded(WorkProbe{7, {1500, 0}, true, false, true, false, {"cart"}, {"user"}, true}));
   samples.add("work_report",
-              encoded(WorkReport{7, {1500, 2}, true, 900, 40, false, {"cart"}, {"user"}, 12}));
+              encoded(WorkReport{7, {1500, 2}, true, 900, 40, false, {"cart"}, {"user"}, 12, 800}));
   Digest alone;
   alone.cluster = "shop";
   alone.from = node_a();

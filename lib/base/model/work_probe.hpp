@@ -35,6 +35,7 @@ struct WorkReport {
   std::vector<std::string> staying = {};  // of the probe's types
   std::vector<std::string> callers = {};  // further types that have called those of `upstream`
   std::uint64_t caller_tells = 0;         // from entities to those, if the probe awaits callers
+  std::uint64_t inputs = 0;  // from clients, outboxes and timers, to those or to stopping hosts
 };
 
 }  // namespace shardbus

@@ -75,15 +75,18 @@ void TerminationDetector::on_report(NodeKey member, const WorkReport& report, Ti
 }
 
 void TerminationDetector::end_wave() {
-  bool calls = false, tells = false, caller_tells = false, hooks = false;
+  bool calls = false, tells = false, caller_tells = false, input = false, hooks = false;
   for (const auto& [key, member] : members_) {
     const auto &before = member.at_earlier_cut, &after = member.at_cut;
     calls |= !before || !after || before->arrivals != after->arrivals;
     tells |= !before || !after || before->entity_tells != after->entity_tells;
     caller_tells |= !before || !after || before->caller_tells != after->caller_tells;
+    input |= before && after && before->inputs != after->inputs;
     hooks |= after && after->hooks_due;
   }
   ++waves_;
+  if (input) ++waves_with_input_;
+  if (waves_with_input_ >= kWavesForCalls) caller_tells = false;
   waves_without_hooks_ = hooks ? 0 : waves_without_hooks_ + 1;
   settled_ = !calls || (waves_ >= kWavesForCalls && !tells && !caller_tells);
   was_told_ = tells;

@@ -16,7 +16,9 @@ namespace shardbus::core {
 // starts of two waves, nothing is queued or on its way, however slow the links are.
 //
 // A cluster that goes on serving is never that quiet. After kWavesForCalls waves, it is therefore
-// enough that no entity has told a stopping host, or a caller that it awaits, anything.
+// enough that no entity has told a stopping host, or a caller that it awaits, anything. Callers
+// that have had new input in as many waves will always have more to do, so their tells no longer
+// count.
 class TerminationDetector {
  public:
   static constexpr std::uint32_t kWavesForCalls = 8;
@@ -42,6 +44,10 @@ class TerminationDetector {
   [[nodiscard]] bool follows_chains() const {
     return !settled_ && waves_ >= kWavesForCalls && was_told_;
   }
+  // Whether only those among their callers do.
+  [[nodiscard]] bool follows_only_callers() const {
+    return !settled_ && waves_ >= kWavesForCalls && !was_told_;
+  }
   [[nodiscard]] bool hooks_due() const;
   // Nothing if a member has yet to answer, and none has such a host.
   [[nodiscard]] std::optional<bool> has_staying_host(const std::string& type) const;
@@ -60,6 +66,7 @@ class TerminationDetector {
   std::set<std::string> upstream_;
   std::map<NodeKey, Member> members_;
   std::uint32_t waves_ = 0, waves_without_hooks_ = 0;  // complete ones, since the restart
+  std::uint32_t waves_with_input_ = 0;                 // also before the restart
   bool settled_ = false, was_settled_ = false;
   bool was_told_ = false;  // a stopping host, in the last complete wave
 };

@@ -111,7 +111,9 @@ StoppingWorkers::Backlog StoppingWorkers::backlog_of(const Worker& worker, const
 bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
   constexpr int kHookRoundsMax = 8;  // hooks may call each other without end
   core::TerminationDetector& detector = *stop.detector;
-  if (last_nodes_) {  // no successor can come, and the node waits for every message
+  // With the last nodes, no successor can come, and the node waits for every message.
+  const bool hooks_began = stop.closing || stop.hook_rounds > 0;
+  if (last_nodes_ || (detector.follows_only_callers() && !hooks_began)) {
     if (std::exchange(stop.new_calls_until, kNever) != kNever) {
       for (const auto& [key, shard] : worker.shards) entities_.reschedule(*shard);
     }

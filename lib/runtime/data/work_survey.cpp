@@ -143,6 +143,7 @@ WorkReport survey_work(DataParts& parts, const WorkProbe& probe) {
   report.hooks_due = survey.hooks_due();
   for (EntityKind& kind : parts.entities.table.kinds()) {
     if (kind.info == nullptr || !survey.covers(*kind.info)) continue;
+    report.inputs += kind.inputs;
     if (!survey.stops(*kind.info)) {
       if (probe.awaits_callers) report.caller_tells += kind.entity_tells;
       continue;

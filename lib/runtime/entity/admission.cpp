@@ -25,9 +25,15 @@ bool is_served(const EntityShard& shard, const wire::Message& ask) {
 [[gnu::noinline]] void note_call_of_entity(EntityKind& kind, const wire::Message& message) {
   if (message.kind == wire::Kind::tell) ++kind.entity_tells;
   const std::string_view caller = wire::direct_caller(message.headers);
+  if (caller.empty()) ++kind.inputs;
   if (!caller.empty() && std::ranges::count(kind.callers, caller) == 0 &&
       kind.callers.size() < wire::kTypesMax)
     kind.callers.emplace_back(caller);
+}
+
+void note_source(EntityKind& kind, const wire::Message& message) {
+  if ((message.flags & wire::kFlagFromEntity) != 0) return note_call_of_entity(kind, message);
+  ++kind.inputs;
 }
 
 bool waits_for_reader(Work& work, const AskTable& asks) {
@@ -82,7 +88,7 @@ bool is_for_subscriptions(const TypeReleases& releases, std::string_view method)
                                                         const wire::Message& message,
                                                         Time deadline) {
   context_.count(Count::delivered);
-  if ((message.flags & wire::kFlagFromEntity) != 0) note_call_of_entity(shard.kind, message);
+  note_source(shard.kind, message);
   traffic_.count(shard, message, deadline);
   if (tracer_.root_due()) [[unlikely]]
     return deliver_any(shard, sender, message, deadline, tracer_.starts_trace(message));
@@ -153,7 +159,7 @@ void Admission::deliver_moved(EntityShard& shard, const core::Parked& parked) {
   context_.count(Count::delivered);
   const Raised queue_only(context_.in_user_code);
   const wire::Message message = wire::own_envelope(parked.envelope).message;
-  if ((message.flags & wire::kFlagFromEntity) != 0) note_call_of_entity(shard.kind, message);
+  note_source(shard.kind, message);
   const bool room = message.kind == wire::Kind::tell
                         ? keeps_tell(shard)
                         : fits(*shard.backlog, message, kWithReserve) || is_exempt(shard, message);

@@ -48,6 +48,7 @@ void EntityRuntime::fire_timers() {
       activations.timers().postpone(tick->serial, shard.kind.timers_held_until);
       continue;
     }
+    ++shard.kind.inputs;
     admission.post(shard, {{}, tick->entity, tick->timer->method, tick->timer->payload},
                    tick->serial);
   }

@@ -136,6 +136,7 @@ struct EntityKind {
   bool congested = false;   // see LoadShedder
   std::vector<std::string> callers;  // the types whose entities have called it on this node
   std::uint64_t entity_tells = 0;    // that have arrived, other than through an outbox
+  std::uint64_t inputs = 0;          // messages from clients, outboxes and timers
   Time timers_held_until{};          // so that they cause no more work for hosts that stop
   std::vector<std::unique_ptr<EntityShard>> shards;  // made on first use, and then kept
   core::UsageOrder<Used> usage;

@@ -87,7 +87,7 @@ class Session(Channel):
         self.paused = PausedTargets()
         self._goodbye: Optional[TimedGoodbye] = None
         self._stops_at = math.inf
-        self._giving_back = False
+        self._giving_back = self._given_back = False
         self._last_round = LastRound()
         self.replies_cut = 0  # by a worker's stop: unsent, or not known to have been read
         # Of a worker: until then nobody else has its entities, should the node stand still.
@@ -387,6 +387,7 @@ class Session(Channel):
         if self.state != "open" or not self.welcome.close:
             return
         LOG.info("%s closes the session; moving to the next node", self.peer)
+        last_host = last_host and not self._given_back
         self._last_round = LastRound(self.settings.addresses if last_host else ())
         on_goodbye = (lambda _: None) if last_host else self.handler.given_back
         closing = ClosingSession(self, self._closing_changed,
@@ -405,6 +406,7 @@ class Session(Channel):
 
     def _take_goodbye(self, losses: StopLosses | None, now: float) -> None:
         if self._giving_back:
+            self._given_back = True
             self.handler.given_back(losses)
         elif self.state == "open" and self.welcome.close:
             self._lose("the node said goodbye")
