@@ -200,6 +200,25 @@ def test_a_restarted_worker_gets_the_rest():
     assert site.seen == site.sent
 
 
+@pytest.mark.parametrize("names", ["a", "ab"])
+def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began(names):
+    with Postgres() as server, Backlog("--store", server.url, declare=shardbus.define) as site:
+        a, *_ = site.start(*names)
+        site.filled.set()
+        site.pause, slow = 0, a.client.entity("slow", "")
+        with shardbus.Worker(a.address, site.classes):
+            site.ask(0, "a").result()
+        wait_until(lambda: not any(a.owners("slow")), "its shard has no owner")
+        for number in site.sent[1:]:
+            slow.tell("take", {"number": number})
+        a.client.flush(PATIENCE)
+        a.daemon.terminate()
+        a.daemon.wait_for_log("worker.awaited")
+        site.worker(a, site.classes)
+        assert a.wait_ended() == 0
+    assert site.seen == site.sent
+
+
 def test_the_node_counts_those_that_end_with_the_worker():
     with Backlog() as site:
         site.pause = 0.05

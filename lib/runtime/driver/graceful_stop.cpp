@@ -80,6 +80,27 @@ std::string unread_replies(const Sessions& sessions) {
 
 }  // namespace
 
+bool GracefulStop::awaits_worker(DataPlane& plane, Time deadline) {
+  DataParts& parts = plane.parts();
+  const Time now = parts.context.now;
+  if (asks_until_ != kNever || deadline == kNever || parts.context.config.test != nullptr)
+    return false;
+  begins_by_ = std::min(begins_by_, now + (deadline - now) / 2);
+  if (now >= begins_by_) return false;
+  for (const wire::Message& held : parts.held.messages()) {
+    const TypeInfo* const type = parts.catalog.find(held.type);
+    if (held.kind != wire::Kind::tell || type == nullptr || !type->was_durable) continue;
+    if (awaited_worker_) return true;  // the new worker's shards have yet to be placed
+    if (type->hosted() || parts.catalog.hosted_elsewhere(type->name)) continue;
+    parts.context.listener->log(
+        LogLevel::warn, "worker.awaited",
+        "type=" + type->name + " reason=its tells have no host, so the stop waits; start a worker");
+    awaited_worker_ = true;
+    return true;
+  }
+  return false;
+}
+
 GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool has_input) {
   if (progress_.done) return progress_;
   has_input_ = has_input;
@@ -114,12 +135,12 @@ void GracefulStop::hand_over(DataPlane& plane) {
     detector_->restart();
   }
   const bool busy = has_input_ || plane.inspect().owes(asks_until_);
-  const bool awaits_worker = parts.remote.last_workers().step(
+  const bool needs_worker = parts.remote.last_workers().step(
       {.others_stay = parts.standing.others_stay, .has_input = has_input_});
   // The last clients go only when the work is done, because a handler may be using one of them.
   if (parts.standing.others_stay) {
     parts.session_closer.drain(DrainScope::mobile_clients, parts.standing);
-  } else if (!busy && !awaits_worker) {
+  } else if (!busy && !needs_worker) {
     parts.session_closer.drain(DrainScope::clients, parts.standing);
   }
   const bool arriving = parts.sessions.scope() >= DrainScope::clients && !calls_ended_;
@@ -127,7 +148,7 @@ void GracefulStop::hand_over(DataPlane& plane) {
     asks_until_ = parts.context.now;
     calls_ended_ = parts.session_closer.calls_ended();
   }
-  bool working = arriving || busy || awaits_worker;
+  bool working = arriving || busy || needs_worker;
   if (!working && calls_ended_ && parts.storage && !outbox_settled_) {
     outbox_settled_ = parts.storage->settle_outbox() && uncommitted_changes(parts) == 0;
     working = !outbox_settled_;
@@ -252,8 +273,8 @@ Status GracefulStop::outcome(DataPlane& plane) const {
   const std::uint64_t unhandled = plane.inspect().owed(asks_until_) + unroutable_tells_ +
                                   faults.lost_tells() - earlier_lost_tells_;
   if (unhandled > 0) {
-    add(std::to_string(unhandled) + " of the accepted messages went unhandled: allow more time, " +
-        "or keep another host of their types running");
+    add(std::to_string(unhandled) + " of the accepted messages went unhandled: keep a host of " +
+        "their types running until they are handled, or allow more time");
   }
   const std::size_t unanswered =
       parts.asks.slots().find_all([&](const auto& ask) { return is_awaited(parts, ask); }).size();
