@@ -198,6 +198,9 @@ shardbus_seeds(taken_back_before_join --sticky-workers --overload --versions
 shardbus_seeds(taken_back_for_late_asks --sticky-workers --overload --versions
                --seed 304345298111 --seeds 1)
 
+# In this one a shard is stopped by force, and has an admitted call while it awaits its merge.
+shardbus_seeds(forced_before_merge --autopilot --seed 502927978710 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -314,7 +314,11 @@ void World::heal() {
 }
 
 bool World::run_until(Time when) {
-  while (!broken_ && events_.run_next(when)) {
+  constexpr int kEventsAtOnceMax = 1'000'000;
+  Time last = now();
+  for (int at_once = 0; !broken_ && events_.run_next(when); last = now()) {
+    at_once = now() == last ? at_once + 1 : 0;
+    if (at_once == kEventsAtOnceMax) fail("a node spins: events go on, but time does not");
     if (const auto& broken = ledger_.broken()) fail(*broken);
   }
   return !broken_;

@@ -285,6 +285,8 @@ Letter* Scheduler::pick(Work& work) {
   const EntityState& state = work.state;
   const bool draining = work.shard->draining();
   if (draining && !work.hints.may_have_admitted) return nullptr;
+  // After a forced stop, as of a shard that awaits its merge, every turn would be skipped.
+  if (draining && work.shard->local() && work.shard->gate->is_closed()) return nullptr;
   const auto eligible = [&](const Letter& letter) { return !draining || letter.progress.admitted; };
   Letter* first = draining ? work.mailbox.find(eligible) : replies_.first_free(work);
   if (first == nullptr) return nullptr;
