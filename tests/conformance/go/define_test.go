@@ -145,7 +145,7 @@ func packedByCtl(t *testing.T, n node, text []byte, seen <-chan []byte) []byte {
 	program := filepath.Join(os.Getenv("SHARDBUS_BIN_DIR"), "shardbusctl")
 	ctl := exec.CommandContext(patience(t), program,
 		"--node", n.address, "ask", "t", "a", "raw", string(text))
-	ctl.Env = []string{}
+	ctl.Env = programEnvironment()
 	if output, err := ctl.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)
 	}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -41,7 +42,7 @@ func startNode(t *testing.T, flags ...string) node {
 func startNodeAt(t *testing.T, address string, flags ...string) node {
 	process := exec.Command(filepath.Join(os.Getenv("SHARDBUS_BIN_DIR"), "shardbusd"),
 		append(flags, "--listen="+address, "--log-level=warn", "--store-timeout=30s")...)
-	process.Env, process.Stderr = []string{}, os.Stderr // it rejects unknown SHARDBUS_ variables
+	process.Env, process.Stderr = programEnvironment(), os.Stderr
 	stdout, err := process.StdoutPipe()
 	check(t, err)
 	check(t, process.Start())
@@ -75,4 +76,15 @@ func expect[R comparable](t *testing.T, to shardbus.Ref, method string, payload 
 	if got, err := shardbus.Ask[R](patience(t), to, method, payload); err != nil || got != want {
 		t.Fatalf("%s: got %v, %v; want %v", method, got, err, want)
 	}
+}
+
+// The programs reject unknown SHARDBUS_ variables, but need the options of the sanitizers.
+func programEnvironment() []string {
+	kept := []string{}
+	for _, variable := range os.Environ() {
+		if !strings.HasPrefix(variable, "SHARDBUS_") {
+			kept = append(kept, variable)
+		}
+	}
+	return kept
 }
