@@ -212,9 +212,12 @@ def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began(names):
         for number in site.sent[1:]:
             slow.tell("take", {"number": number})
         a.client.flush(PATIENCE)
-        a.daemon.terminate()
-        a.daemon.wait_for_log("worker.awaited")
-        site.worker(a, site.classes)
+        if names == "a":
+            a.daemon.terminate()
+            a.daemon.wait_for_log("worker.awaited")
+        else:
+            site.stop_a()
+        site.worker(site[names[-1]], site.classes)
         assert a.wait_ended() == 0
     assert site.seen == site.sent
 

@@ -85,6 +85,8 @@ bool GracefulStop::awaits_worker(DataPlane& plane, Time deadline) {
   const Time now = parts.context.now;
   if (asks_until_ != kNever || deadline == kNever || parts.context.config.test != nullptr)
     return false;
+  // A handoff may need the whole time, and the tells can wait for another node's worker after it.
+  if (!parts.links.members().empty()) return false;
   begins_by_ = std::min(begins_by_, now + (deadline - now) / 2);
   if (now >= begins_by_) return false;
   for (const wire::Message& held : parts.held.messages()) {

@@ -129,7 +129,8 @@ class Session(Channel):
     @property
     def wants_node(self) -> bool:
         """A stopping worker connects again only for what a DRAIN has kept it from doing."""
-        return not self._giving_back or self.owes_work or (self.moving and bool(self.outbox.waiting))
+        has_unsent = self.moving and bool(self.outbox.waiting)
+        return not self._giving_back or self.owes_work or has_unsent
 
     def begin_move(self) -> None:
         self._rejections.begin_move()
