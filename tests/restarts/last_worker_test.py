@@ -13,7 +13,7 @@ from postgres import Postgres
 from waiting import wait_until
 
 PATIENCE = 60
-FLAGS = ("--builtin-types=false", "--leave-timeout=600s", *PATIENT)
+FLAGS = ("--builtin-types=false", *PATIENT)
 SIZES = [400, pytest.param(4000, marks=pytest.mark.full)]
 
 
@@ -25,8 +25,8 @@ class Count:
 class Backlog(Cluster):
     """Has the nodes a and b, and a worker on a."""
 
-    def __init__(self, *flags, declare=shardbus.host, size=400):
-        super().__init__(*FLAGS, *flags)
+    def __init__(self, *flags, declare=shardbus.host, size=400, deadline=600):
+        super().__init__(*FLAGS, f"--leave-timeout={deadline}s", *flags)
         self.sent, self.seen, self.hooks = list(range(size)), [], []
         self.filled, self.pause = threading.Event(), 0.01
         site = self
@@ -220,6 +220,44 @@ def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began(names):
         site.worker(site[names[-1]], site.classes)
         assert a.wait_ended() == 0
     assert site.seen == site.sent
+
+
+@pytest.mark.parametrize("fault", ["no worker comes", "another worker cuts a tell"])
+def test_the_wait_for_a_worker_hides_no_loss(fault, tmp_path):
+    running, ended, closed = threading.Event(), threading.Event(), threading.Event()
+
+    @shardbus.host("other", shards=1)
+    class Other:
+        def hold(self, seconds):
+            running.set()
+            ended.wait(seconds)
+
+        @shardbus.on_deactivate
+        def close(self, reason):
+            closed.set()
+
+    comes = fault != "no worker comes"
+    with Backlog("--store", f"sqlite:{tmp_path}/db", declare=shardbus.define,
+                 deadline=600 if comes else 12) as site:
+        (a,) = site.start("a")
+        site.filled.set()
+        with shardbus.Worker(a.address, site.classes):
+            site.ask(0, "a").result()
+        wait_until(lambda: not any(a.owners("slow")), "its shard has no owner")
+        other = site.worker(a, [Other])
+        site.callback(ended.set)
+        a.client.entity("slow", "").tell("take", {"number": 1})
+        a.client.entity("other", "").tell("hold", PATIENCE if comes else 0)
+        assert running.wait(PATIENCE)
+        a.daemon.terminate()
+        a.daemon.wait_for_log("worker.awaited")
+        if comes:
+            assert other.stop(0.1).cut_work
+            wait_until(lambda: not a.admin("workers")["workers"])
+            site.worker(a, site.classes)
+        assert a.wait_ended(PATIENCE) == 6
+        assert "1 of the accepted messages" in a.log()
+        assert site.seen == [0, 1] if comes else closed.is_set()
 
 
 def test_the_node_counts_those_that_end_with_the_worker():

@@ -89,18 +89,24 @@ bool GracefulStop::awaits_worker(DataPlane& plane, Time deadline) {
   if (!parts.links.members().empty()) return false;
   begins_by_ = std::min(begins_by_, now + (deadline - now) / 2);
   if (now >= begins_by_) return false;
-  for (const wire::Message& held : parts.held.messages()) {
-    const TypeInfo* const type = parts.catalog.find(held.type);
-    if (held.kind != wire::Kind::tell || type == nullptr || !type->was_durable) continue;
+  for (const std::string_view name : parts.held.types_with_tells()) {
+    const TypeInfo* const type = parts.catalog.find(name);
+    if (type == nullptr || !type->was_durable) continue;
     if (awaited_worker_) return true;  // the new worker's shards have yet to be placed
     if (type->hosted() || parts.catalog.hosted_elsewhere(type->name)) continue;
     parts.context.listener->log(
         LogLevel::warn, "worker.awaited",
         "type=" + type->name + " reason=its tells have no host, so the stop waits; start a worker");
     awaited_worker_ = true;
+    note_earlier_losses(plane);
     return true;
   }
   return false;
+}
+
+void GracefulStop::note_earlier_losses(DataPlane& plane) {
+  earlier_fault_ = plane.parts().entities.faults.last_serial();
+  earlier_lost_tells_ = plane.parts().entities.faults.lost_tells();
 }
 
 GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool has_input) {
@@ -110,8 +116,7 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   const Time now = parts.context.now;
   if (asks_until_ == kNever) {
     asks_until_ = now;
-    earlier_fault_ = parts.entities.faults.last_serial();
-    earlier_lost_tells_ = parts.entities.faults.lost_tells();
+    if (!awaited_worker_) note_earlier_losses(plane);
   }
   deadline_ = std::min(deadline_, deadline);
   parts.entities.deadlines.leave_by(deadline_);

@@ -35,8 +35,8 @@ class GracefulStop {
     bool done = false;
   };
 
-  // Whether the stop should not begin yet, for at most half of its time. Tells to a durable type
-  // are waiting here for a worker, and a leaving node would get no shards for one.
+  // Whether a lone node's stop should not begin yet, for at most half of its time. Tells to a
+  // durable type are waiting here for a worker, and a leaving node would get no shards for one.
   bool awaits_worker(DataPlane& plane, Time deadline);
   // Call it every kStepInterval until it is done. Of several deadlines, the earliest counts. The
   // plane may be replaced by that of a new incarnation.
@@ -48,6 +48,7 @@ class GracefulStop {
   [[nodiscard]] std::string_view waits_for() const { return waits_for_; }
 
  private:
+  void note_earlier_losses(DataPlane& plane);
   void hand_over(DataPlane& plane);
   StopStage stage_when_idle(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);

@@ -188,6 +188,22 @@ std::vector<wire::Message> HeldQueues::messages() const {
   return all;
 }
 
+std::vector<std::string_view> HeldQueues::types_with_tells() const {
+  const auto has_tell = [](const HeldMessages& queue) {
+    return std::ranges::any_of(queue, [](const HeldMessage& held) {
+      return held.slot == 0 && wire::own_envelope(held.envelope).kind == wire::Kind::tell;
+    });
+  };
+  std::vector<std::string_view> names;
+  for (const auto& [name, queue] : unknown_) {
+    if (has_tell(queue)) names.emplace_back(name);
+  }
+  for (const Type& type : shards_.types()) {
+    if (std::ranges::any_of(type.shards, has_tell, &Shard::held)) names.emplace_back(type.name);
+  }
+  return names;
+}
+
 // Nobody waits for these: what becomes of them is counted and written down.
 void HeldQueues::drop_held_tells(Errc code) {
   std::vector<HeldMessage> over;

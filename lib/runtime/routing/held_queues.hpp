@@ -42,6 +42,7 @@ class HeldQueues {
   [[nodiscard]] std::size_t tells(bool with_unknown_types = false) const;
   // Valid until the next change.
   [[nodiscard]] std::vector<wire::Message> messages() const;
+  [[nodiscard]] std::vector<std::string_view> types_with_tells() const;  // likewise
   [[nodiscard]] std::size_t bytes() const { return held_bytes_; }
   [[nodiscard]] QueueSize amount() const { return {held_total_, held_bytes_}; }
 
