@@ -42,6 +42,7 @@ enum class Kind : std::uint8_t {
   done = 26,
   work_probe = 27,
   work_report = 28,
+  attached = 29,
   // routing
   moved = 30,
   table = 31,

@@ -21,10 +21,22 @@ std::optional<milliseconds> time_to_retry(Errc code, const detail::ErrorFields& 
   return in.ok() ? std::optional(delay) : std::nullopt;
 }
 
+std::optional<std::uint64_t> number_of(std::optional<milliseconds> delay) {
+  if (!delay) return std::nullopt;
+  return static_cast<std::uint64_t>(delay->count());
+}
+
+std::optional<std::uint64_t> extra_of(Errc code, const detail::ErrorFields& fields) {
+  if (fields.cause != kCauseWorkerDied) return number_of(time_to_retry(code, fields));
+  Cursor in(fields.details);
+  const std::uint64_t session = in.uint();
+  return in.ok() ? std::optional(session) : std::nullopt;
+}
+
 Status error_with(Errc code, std::string_view text, std::string_view cause,
-                  std::optional<milliseconds> delay) {
+                  std::optional<std::uint64_t> extra) {
   std::string packed;
-  if (delay) Writer(packed).uint(static_cast<std::uint64_t>(delay->count()));
+  if (extra) Writer(packed).uint(*extra);
   return Status(code, std::string(text), packed).with_cause(cause);
 }
 
@@ -44,19 +56,19 @@ void encode_error(std::string& out, const Reply& reply) {
   std::string scratch;
   const std::string_view text = clean_text(reply.text, scratch);
   const auto fields = detail::ErrorFields::of(reply.payload);
-  const std::optional<milliseconds> delay = time_to_retry(code, fields);
+  const std::optional<std::uint64_t> extra = extra_of(code, fields);
   // An explicit nil keeps the reader from taking a handler's text for that of an older node.
   const bool has_cause = !fields.cause.empty() || !v0_3::meaning_of(code, text).cause.empty();
   Writer to(out);
-  to.array(has_cause ? kCausePosition + 1 : kExtraPosition + (delay ? 1 : 0));
+  to.array(has_cause ? kCausePosition + 1 : kExtraPosition + (extra ? 1 : 0));
   to.uint(static_cast<std::uint64_t>(Kind::error));
   to.uint(0);
   write_correlation(to, reply.correlation);
   to.uint(reply.code);
   to.str(text);
-  if (delay) to.uint(static_cast<std::uint64_t>(delay->count()));
+  if (extra) to.uint(*extra);
   if (!has_cause) return;
-  if (!delay) to.nil();
+  if (!extra) to.nil();
   fields.cause.empty() ? to.nil() : to.str(clean_text(fields.cause, scratch));
 }
 
@@ -67,17 +79,18 @@ Status decode_error(const Envelope& envelope) {
   Cursor in(envelope.raw);
   if (in.array() <= kCausePosition) {
     const auto [cause, delay] = v0_3::meaning_of(code, reply.text);
-    return error_with(code, reply.text, cause, delay ? delay : unpack_retry_after(reply.payload));
+    return error_with(code, reply.text, cause,
+                      number_of(delay ? delay : unpack_retry_after(reply.payload)));
   }
   in.skip(kExtraPosition);
   const std::string_view extra = in.raw();
   const std::string_view cause = cause_in(in.raw());
-  return error_with(code, reply.text, cause, time_to_retry(code, {cause, extra}));
+  return error_with(code, reply.text, cause, extra_of(code, {cause, extra}));
 }
 
 Status redelivery_error(milliseconds delay, std::string_view failure) {
   return error_with(Errc::overloaded, v0_3::redelivery_text(delay, failure), kCauseRedeliver,
-                    delay);
+                    number_of(delay));
 }
 
 std::optional<milliseconds> redelivery_delay(const ReplyView& reply) {
@@ -85,8 +98,15 @@ std::optional<milliseconds> redelivery_delay(const ReplyView& reply) {
   return fields.cause == kCauseRedeliver ? time_to_retry(reply.error, fields) : std::nullopt;
 }
 
-Status worker_died_error() {
-  return error_with(Errc::unknown_outcome, v0_3::kDiedWhileRunning, kCauseWorkerDied, {});
+Status worker_died_error(WorkerTag lost) {
+  return error_with(Errc::unknown_outcome, v0_3::kDiedWhileRunning, kCauseWorkerDied,
+                    lost == WorkerTag{} ? std::nullopt : std::optional(lost.value));
+}
+
+WorkerTag lost_session(const ReplyView& reply) {
+  const detail::ErrorFields fields = detail::fields_of(reply.error, reply.payload);
+  if (fields.cause != kCauseWorkerDied) return {};
+  return {extra_of(reply.error, fields).value_or(0)};
 }
 
 }  // namespace shardbus::wire

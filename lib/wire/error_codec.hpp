@@ -4,6 +4,7 @@
 #include <chrono>
 #include <optional>
 
+#include "base/model/worker_deaths.hpp"
 #include "shardbus/message.hpp"
 #include "wire/codec.hpp"
 
@@ -25,7 +26,8 @@ Status decode_error(const Envelope& envelope);
 // Asks an outbox for another attempt after `delay`.
 Status redelivery_error(std::chrono::milliseconds delay, std::string_view failure);
 std::optional<std::chrono::milliseconds> redelivery_delay(const ReplyView& reply);
-// Makes an outbox message a suspect.
-Status worker_died_error();
+// Makes an outbox message a suspect. The death is taken back if the process of `lost` returns.
+Status worker_died_error(WorkerTag lost = {});
+WorkerTag lost_session(const ReplyView& reply);
 
 }  // namespace shardbus::wire

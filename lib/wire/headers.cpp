@@ -2,6 +2,7 @@
 
 #include "wire/fields.hpp"
 #include "wire/slot_id.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::wire {
 
@@ -35,6 +36,17 @@ std::string with_header_key(std::string_view headers, std::string_view key) {
   to.raw({in.at(), in.remaining()});
   to.str(key);
   return out;
+}
+
+std::optional<Tries> read_tries(Cursor& in) {
+  const std::uint32_t items = in.array();
+  if (items < 3) return std::nullopt;
+  Tries tries{in.narrow<std::uint32_t>(),
+              {in.narrow<std::uint32_t>()},
+              static_cast<std::int64_t>(in.uint())};
+  if (!in.ok()) return std::nullopt;
+  if (items > 3) read_lost_sessions(in, tries.deaths);
+  return tries;
 }
 
 }  // namespace
@@ -89,10 +101,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.unset = bytes;
     } else if (key == "$undeclared") {
       out.undeclared = true;
-    } else if (key == "$tries" && value.array() >= 3) {
-      out.tries = Tries{value.narrow<std::uint32_t>(), value.narrow<std::uint32_t>(),
-                        static_cast<std::int64_t>(value.uint())};
-      if (!value.ok()) out.tries.reset();
+    } else if (key == "$tries") {
+      out.tries = read_tries(value);
     }
   }
   return out;
@@ -196,10 +206,11 @@ std::string with_tries(std::string_view headers, const Tries& tries) {
   to.map(count + 1);
   to.raw(others);
   to.str("$tries");
-  to.array(3);
+  to.array(tries.deaths.names_sessions() ? 4 : 3);
   to.uint(tries.failures);
-  to.uint(tries.deaths);
+  to.uint(tries.deaths.count);
   to.uint(static_cast<std::uint64_t>(tries.due_ms));
+  if (tries.deaths.names_sessions()) write_lost_sessions(to, tries.deaths);
   return out;
 }
 

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/model/worker_deaths.hpp"
+
 namespace shardbus::wire {
 
 inline constexpr std::size_t kOperationBytesMax = 64;
@@ -16,8 +18,8 @@ inline constexpr std::size_t kChainBytesMax = 2048;
 // The failed attempts of an outbox message; see WORKERS.md.
 struct Tries {
   std::uint32_t failures = 0;
-  std::uint32_t deaths = 0;  // of its workers, since its handler last ended
-  std::int64_t due_ms = 0;   // by the store's clock
+  WorkerDeaths deaths{};    // since its handler last ended
+  std::int64_t due_ms = 0;  // by the store's clock
   friend bool operator==(const Tries&, const Tries&) = default;
 };
 

@@ -24,7 +24,7 @@ constexpr bool is_known(std::uint64_t kind) {
     return kind >= static_cast<std::uint64_t>(first) && kind <= static_cast<std::uint64_t>(last);
   };
   return within(Kind::tell, Kind::error) || within(Kind::restore, Kind::drop) ||
-         within(Kind::hello, Kind::work_report) || within(Kind::moved, Kind::path_lost) ||
+         within(Kind::hello, Kind::attached) || within(Kind::moved, Kind::path_lost) ||
          within(Kind::stream_start, Kind::state_ack) || within(Kind::begin, Kind::heartbeat);
 }
 

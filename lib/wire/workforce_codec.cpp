@@ -144,6 +144,29 @@ void read_process(Cursor& in, WorkerProcess& out) {
   }
 }
 
+void write_lost_sessions(Writer& out, const WorkerDeaths& deaths) {
+  out.array(deaths.sessions.size());
+  for (const WorkerTag session : deaths.sessions) out.uint(session.value);
+}
+
+void read_lost_sessions(Cursor& in, WorkerDeaths& out) {
+  read_array(in, WorkerDeaths::kMax - 1, [&] {
+    for (WorkerTag& session : out.sessions) session.value = in.uint();
+  });
+}
+
+void encode(std::string& out, const Attached& attached) {
+  Writer to(out);
+  to.envelope(Kind::attached, 1);
+  to.uint(attached.session.value);
+}
+
+Errc decode(const Envelope& in, Attached& out) {
+  Cursor from = body_of(in, 1);
+  out.session.value = from.uint();
+  return from.error();
+}
+
 void encode_stop(std::string& out, const WorkerStop& stop) {
   Writer to(out);
   to.envelope(Kind::offer, stop.time || stop.unbounded ? 2 : 1);

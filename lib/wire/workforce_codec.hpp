@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "base/model/worker_deaths.hpp"
 #include "base/model/workforce.hpp"
 #include "shardbus/store_records.hpp"
 #include "wire/fields.hpp"
@@ -15,6 +16,16 @@ void write_workforce(Writer& out, const Workforce& workers);
 void read_workforce(Cursor& in, Workforce& out);
 void write_process(Writer& out, const WorkerProcess& process);
 void read_process(Cursor& in, WorkerProcess& out);
+
+void write_lost_sessions(Writer& out, const WorkerDeaths& deaths);
+void read_lost_sessions(Cursor& in, WorkerDeaths& out);
+
+// A node tells its peers of each worker that attaches to it.
+struct Attached {
+  WorkerTag session;
+};
+void encode(std::string& out, const Attached& attached);
+Errc decode(const Envelope& in, Attached& out);
 
 // What an empty OFFER says of the worker's stop.
 struct WorkerStop {

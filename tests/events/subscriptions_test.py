@@ -3,10 +3,12 @@
 import concurrent.futures
 import subprocess
 import sys
+import threading
 
 import pytest
 import shardbus
 from archives import Archived, archive, await_kept, await_row, broken, kept, operate
+from proxy import Gate
 from rooms import TIMEOUT, Posts, post, revisions, serving
 from waiting import wait_until
 
@@ -235,3 +237,29 @@ def test_an_event_that_kills_its_workers_is_parked(to):
         operate(node, "skip", "dying", "room", "c", 1)
         await_row(node, "dying", sources=0)
         assert len(kept(node, "dying", to or "c")) == (239 if to else 39)
+
+
+def test_an_event_is_not_blamed_for_broken_connections():
+    started, passing, may_end = threading.Semaphore(0), threading.Event(), threading.Event()
+
+    @shardbus.define("patient", shards=1)
+    class Patient(Archived):
+        @shardbus.subscribes("room")
+        async def record(self, item):
+            started.release()
+            while not may_end.is_set():
+                await self.ctx.sleep(0.02)
+            self.keep(item)
+
+    passing.set()
+    with (serving("memory") as node, Gate(node.address, passing) as gate,
+          shardbus.Worker(gate.address, [Patient])):
+        post(node.client.entity("room", "a"), 0, 1)
+        for _ in range(5):
+            assert started.acquire(timeout=TIMEOUT)
+            passing.clear()
+            gate.cut()
+            wait_until(lambda: len(node.admin("workers")["workers"]) == 1, "it is gone", TIMEOUT)
+            passing.set()
+        may_end.set()
+        await_kept(node, "patient", "a", [0, 1])

@@ -98,6 +98,8 @@ std::string kind_name(wire::Kind kind) {
       return "work_probe";
     case wire::Kind::work_report:
       return "work_report";
+    case wire::Kind::attached:
+      return "attached";
     case wire::Kind::abort:
       return "abort";
     case wire::Kind::ping:

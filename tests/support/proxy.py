@@ -161,3 +161,15 @@ class Proxy(contextlib.ExitStack):
                     connection.cut()
                     return
             sink.sendall(frames.feed(data) if frames else data)
+
+
+class Gate(Proxy):
+    """Lets a new connection to `address` through only while the event `passing` is set."""
+
+    def __init__(self, address, passing):
+        self._passing = passing
+        super().__init__(int(address.rpartition(":")[2]))
+        self.callback(passing.set)
+
+    def opened(self, connection):
+        self._passing.wait()

@@ -8,6 +8,7 @@
 #include "wire/pressure_codec.hpp"
 #include "wire/transfer_codec.hpp"
 #include "wire/work_probe_codec.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::test {
 namespace {
@@ -129,6 +130,8 @@ Errc recode_body(const Envelope& in, std::string& out) {
       return through<WorkProbe>(in, out);
     case Kind::work_report:
       return through<WorkReport>(in, out);
+    case Kind::attached:
+      return through<wire::Attached>(in, out);
     case Kind::credit:
       return through<wire::Credit>(in, out);
     case Kind::link:

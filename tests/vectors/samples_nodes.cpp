@@ -1,6 +1,7 @@
 // Samples of what only nodes say to each other.
 #include "vectors/sample_values.hpp"
 #include "vectors/samples.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::test {
 namespace {
@@ -138,6 +139,7 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
               encoded(WorkProbe{7, {1500, 0}, true, false, true, false, {"cart"}, {"user"}, true}));
   samples.add("work_report",
               encoded(WorkReport{7, {1500, 2}, true, 900, 40, false, {"cart"}, {"user"}, 12, 800}));
+  samples.add("attached", encoded(wire::Attached{{0x1234'5678'9abd}}));
   Digest alone;
   alone.cluster = "shop";
   alone.from = node_a();

@@ -11,6 +11,8 @@ import time
 
 import shardbus
 
+PR_SET_PDEATHSIG = 1
+
 
 def note(name, text):
     """Leaves a trace that neither a rollback nor a crash removes."""
@@ -154,12 +156,17 @@ class NewFormat(Cart):
 
 
 def main(addresses, parts=(), max_pause=None, stop_timeout=30, attempts=None, threads=4,
-         **options):
+         forks=0, **options):
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     cls = type("Release", (*(globals()[name] for name in parts), Cart), {})
     policy = attempts and shardbus.Redelivery(max_attempts=attempts, backoff=0.01)
     hosted = shardbus.host("cart", redelivery=policy, slow_handler=None, **options)(cls)
     worker = shardbus.Worker(addresses, [hosted], max_pause=max_pause, threads=threads)
+    for _ in range(forks):  # each child serves until it dies, and at last the parent does
+        if os.fork() == 0:
+            ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+            break
+        os.wait()
     worker.run(60, stop_timeout=stop_timeout)
 
 

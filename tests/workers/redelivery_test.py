@@ -109,3 +109,12 @@ def test_a_poison_message_becomes_the_only_dead_letter(deploy, poison, healthy, 
     print(f"{supervisor.deaths} deaths")
     assert [(one["id"], one["method"]) for one in site.dead_letters()] == [(b"bad", "poison")]
     assert set(site.read([*carts, "bad"])) == {1}
+
+
+@cases(shape=DURABLE)
+def test_the_forks_of_one_worker_die_as_different_processes(deploy):
+    site = deploy()
+    site.join(forks=MAX_DEATHS)
+    site.alive[-1].client.entity("cart", "bad").enqueue("poison")
+    letters = wait_until(site.dead_letters, "there is a dead letter", TIMEOUT)
+    assert [one["method"] for one in letters] == ["poison"]

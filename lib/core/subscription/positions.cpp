@@ -2,6 +2,7 @@
 
 #include "wire/fields.hpp"
 #include "wire/headers.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::subscription {
 namespace {
@@ -42,27 +43,31 @@ Cursor read_cursor(wire::Cursor& in) {
 }
 
 void write_failure(wire::Writer& out, const Failure& failure) {
-  out.array(7);
+  out.array(failure.deaths.names_sessions() ? 8 : 7);
   out.uint(failure.revision);
   out.str(failure.notice);
   out.uint(failure.attempts);
-  out.uint(failure.deaths);
+  out.uint(failure.deaths.count);
   out.uint(unsigned_time(failure.time_ms));
   out.boolean(failure.skips);
   out.str(failure.error);
+  if (failure.deaths.names_sessions()) wire::write_lost_sessions(out, failure.deaths);
 }
 
 Failure read_failure(wire::Cursor& in) {
-  Failure failure;
-  wire::read_array(in, 7, [&] {
-    failure = {in.uint(),
-               std::string(in.text(in.remaining())),
-               in.narrow<std::uint32_t>(),
-               in.narrow<std::uint32_t>(),
-               static_cast<std::int64_t>(in.uint()),
-               in.boolean(),
-               std::string(in.text(in.remaining()))};
-  });
+  const std::uint32_t items = in.array();
+  if (items < 7) in.fail();
+  Failure failure{in.uint(),
+                  std::string(in.text(in.remaining())),
+                  in.narrow<std::uint32_t>(),
+                  {in.narrow<std::uint32_t>()},
+                  static_cast<std::int64_t>(in.uint()),
+                  in.boolean(),
+                  std::string(in.text(in.remaining()))};
+  if (items > 7) {
+    wire::read_lost_sessions(in, failure.deaths);
+    in.skip(items - 8);
+  }
   return failure;
 }
 
@@ -89,10 +94,10 @@ bool Cursor::matches(const Cursor& other) const {
 
 // An event that keeps killing workers would hold up all other sources.
 std::int64_t Failure::retry_ms(std::int64_t attached_ms) const {
-  constexpr std::uint32_t kDeathsMax = 4, kDoublingsMax = 7, kFrequentAttempts = 30;
+  constexpr std::uint32_t kDoublingsMax = 7, kFrequentAttempts = 30;
   constexpr std::int64_t kMinuteMs = 60'000, kFirstMs = 50;
   if (time_ms == 0) return 0;
-  if (deaths >= kDeathsMax) return time_ms + 60 * kMinuteMs;
+  if (deaths.count >= WorkerDeaths::kMax) return time_ms + 60 * kMinuteMs;
   if (time_ms < attached_ms) return 0;
   if (attempts > kFrequentAttempts) return time_ms + kMinuteMs;
   return time_ms + (kFirstMs << std::min(attempts, kDoublingsMax));
@@ -195,7 +200,7 @@ std::string Delivery::headers(const store::Timeline& sender, std::uint32_t death
   out.array(2);
   out.uint(sender.database);
   out.uint(sender.number);
-  return deaths == 0 ? all : wire::with_tries(all, {.deaths = deaths});
+  return deaths == 0 ? all : wire::with_tries(all, {.deaths = {deaths}});
 }
 
 std::string packed_event(const store::Event& event, std::string_view source_id) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/model/subscription.hpp"
+#include "base/model/worker_deaths.hpp"
 #include "wire/events_codec.hpp"
 
 namespace shardbus::subscription {
@@ -32,7 +33,7 @@ struct Failure {
   std::uint64_t revision = 0;
   std::string notice{};  // its kind, unless an event has failed
   std::uint32_t attempts = 0;
-  std::uint32_t deaths = 0;  // of workers, in a row
+  WorkerDeaths deaths{};
   std::int64_t time_ms = 0;  // of the last attempt; 0 if an operator wants the next one now
   bool skips = false;        // an operator has given this revision up
   std::string error{};

@@ -186,7 +186,7 @@ bool RemoteBackend::on_envelope(std::uint64_t session, const wire::Envelope& env
 }
 
 void RemoteBackend::on_worker_gone(std::uint64_t session, std::vector<std::string> unsent,
-                                   std::string_view why, HostFate fate) {
+                                   std::string_view why, LostHost host) {
   const Raised queue_only(context_.in_user_code);
   Worker& worker = *workers_.find(session);
   if (!worker.lifecycle) by_shard_.on_worker_gone(worker, catalog_, std::move(unsent));
@@ -196,7 +196,7 @@ void RemoteBackend::on_worker_gone(std::uint64_t session, std::vector<std::strin
     if (one == nullptr) continue;
     const bool is_fallback = activations.of(*one->cell) != one;
     is_fallback ? activations.close(*one)
-                : entities_.moves.host_lost(*one->shard, *one->cell, why, fate);
+                : entities_.moves.host_lost(*one->shard, *one->cell, why, host);
   }
   invariant(worker.activations == 0, "no activation outlives its worker");
   by_turn_.on_worker_gone(session);

@@ -74,7 +74,7 @@ class RemoteBackend final : public Backend {
   void on_credit() { entities_.table.unpause(Pause::no_credit); }
   // `unsent`: the frames that its socket did not take. `why`: the error text for its calls.
   void on_worker_gone(std::uint64_t session, std::vector<std::string> unsent, std::string_view why,
-                      HostFate fate);
+                      LostHost host);
   [[nodiscard]] TurnProtocol::Sender sender_of(std::uint64_t session,
                                                const wire::Message& message) const {
     return by_turn_.sender_of(session, message);

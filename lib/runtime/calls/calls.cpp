@@ -212,8 +212,8 @@ std::optional<OwnedReply> Calls::redelivery(const Call& call, const ReplyView& r
   return OwnedReply::with_fields(ReplyView::of(again));
 }
 
-void Calls::suspect(Call& call) {
-  const Status died = wire::worker_died_error();
+void Calls::suspect(Call& call, WorkerTag lost) {
+  const Status died = wire::worker_died_error(lost);
   if (call.attempt) attempts_.record(call, ReplyView::of(died));
   fail(call, ReplyView::of(died));
 }

@@ -41,7 +41,7 @@ class Calls {
   // What its outbox is told instead of `reply`, if that is a failure which may be tried again.
   std::optional<OwnedReply> redelivery(const Call& call, const ReplyView& reply);
   // For an outbox message whose worker has died.
-  void suspect(Call& call);
+  void suspect(Call& call, WorkerTag lost);
   // Undoes `begin` for a message that did not run.
   void withdraw(Call& call);
   static void forget_operation(Call& call);

@@ -30,6 +30,18 @@ DrainScope drain_scope_of(const wire::Hello& hello) {
   return hello.close && hello.addresses > 1 ? DrainScope::mobile_clients : DrainScope::clients;
 }
 
+// Any member may have a stored message that is blamed for the end of this worker's last session.
+void announce_worker(DataContext& context, Links& links, WorkerTag session) {
+  if (session == WorkerTag{}) return;
+  context.worker_returns.on_attached(session);
+  std::string envelope;
+  wire::encode(envelope, wire::Attached{session});
+  for (const NodeKey peer : links.members()) {
+    const auto& features = links.at(peer).features();
+    if (features && features->close) (void)links.send_raw(peer, envelope);
+  }
+}
+
 }  // namespace
 
 void FrontDoor::on_frame(std::uint32_t connection, bool delimited, std::string_view frame) {
@@ -279,16 +291,19 @@ void FrontDoor::close(FrontSession& session, bool kick, std::string_view cause) 
     const auto kept = [key](const Asks::Ask& ask) { return ask.target == key; };
     asks_.aim(asks_.slots().find_all(kept), context_.self());
   }
+  // A message may have made it silent, or made it break a limit. Its return would not excuse that.
+  const bool at_fault = !cause.empty() || is_deaf(session) || session.strikes >= kStrikesMax;
+  const WorkerTag lost = at_fault ? WorkerTag{} : session.worker_tag;
   dispatch_.on_closing(session);
   std::vector<std::string> unsent = sessions_.close(session);
   if (kick) context_.wire->kick_front(connection);
   if (worker) {
     // A process that has connected again is alive, so its messages are no suspects.
-    const bool alive = sender != 0 && sessions_.has_sender(sender) && cause.empty();
+    const bool alive = context_.worker_returns.has_survived(lost);
     remote_.on_worker_gone(number, std::move(unsent),
                            alive ? "the connection to the worker that had the message broke"
                                  : std::string(kWorkerGone).append(cause),
-                           alive ? HostFate::alive : HostFate::died);
+                           {alive ? HostFate::alive : HostFate::died, lost});
   }
   if (!sessions_.has_sender(sender)) shards_.forget_sender(sender);
 }
@@ -392,6 +407,8 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
   welcome(*session);
   if (session->role == wire::Role::worker) {
     next_sweep_ = context_.now;  // it may be the successor of one that died without a word
+    session->worker_tag = WorkerTag::of(hello.sender, hello.process.id, session->number);
+    announce_worker(context_, links_, session->worker_tag);
     remote_.workers().add(*session, hello);
     offer(*session, hello.types);
   }

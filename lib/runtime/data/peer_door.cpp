@@ -6,6 +6,7 @@
 #include "shardbus/version.hpp"
 #include "wire/error_codec.hpp"
 #include "wire/pressure_codec.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -224,6 +225,10 @@ void PeerDoor::on_node_envelope(NodeKey from, const wire::Envelope& envelope) {
   } else if (envelope.kind == wire::Kind::moved) {
     wire::Moved moved;
     if (wire::decode(envelope, moved) == Errc::ok) return router_.on_moved(moved);
+  } else if (envelope.kind == wire::Kind::attached) {
+    wire::Attached attached;
+    if (wire::decode(envelope, attached) == Errc::ok)
+      return context_.worker_returns.on_attached(attached.session);
   } else {
     context_.count(Count::unknown_kinds);
     return;

@@ -248,7 +248,7 @@ void Outbox::send_round(const Lane& lane, ReceiverWindows::Receiver& receiver) {
       continue;
     }
     const wire::Headers stored = wire::parse_headers(message.headers);
-    const bool is_suspect = stored.tries && stored.tries->deaths > 0;
+    const bool is_suspect = stored.tries && stored.tries->deaths.count > 0;
     const bool alone =
         is_suspect || message.method.starts_with('$') || !catalog_.is_durable(message.type);
     if ((alone || stored.tries) && !previous.empty()) break;
@@ -302,7 +302,7 @@ void Outbox::on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView&
   } else if (!is_passing(code)) {
     give_up(lane, sequence, code, reply.text);
   } else if (reply.cause() == wire::kCauseWorkerDied) {
-    on_death(lane, sequence);
+    on_death(lane, sequence, wire::lost_session(reply));
   } else if (const auto delay = wire::redelivery_delay(reply)) {
     postpone(*lane, sequence, {tries_of(lane->messages.at(sequence)).failures + 1}, *delay);
   } else if (sequence == lane->messages.begin()->first) {
@@ -361,13 +361,14 @@ bool Outbox::let_others_pass(const Lane& lane) {
 }
 
 // From its second death, a message runs apart from others like it. So the later ones are its own.
-void Outbox::on_death(const Lane& lane, std::uint64_t sequence) {
-  constexpr std::uint32_t kDeathsMax = 4;
+void Outbox::on_death(const Lane& lane, std::uint64_t sequence, WorkerTag lost) {
   const store::OutboxMessage& message = lane->messages.at(sequence);
   wire::Tries tries = tries_of(message);
-  if (++tries.deaths < kDeathsMax)
-    return postpone(*lane, sequence, tries, milliseconds(50 << (2 * tries.deaths)));
-  std::string text = std::to_string(kDeathsMax) + " workers died while it ran; fix its handler";
+  tries.deaths.add(lost, context_.worker_returns);
+  if (tries.deaths.count < WorkerDeaths::kMax)
+    return postpone(*lane, sequence, tries, milliseconds(50 << (2 * tries.deaths.count)));
+  std::string text =
+      std::to_string(WorkerDeaths::kMax) + " workers died while it ran; fix its handler";
   if (const auto reminder = wire::parse_headers(message.headers).reminder) {
     end_reminder_(lane->sender, std::string(*reminder));
     text += ", and set the reminder again";

@@ -74,7 +74,7 @@ class Outbox {
   void on_reply(const Lane& lane, std::uint64_t sequence, const ReplyView& reply);
   void renew(OutboxLane& lane);
   bool let_others_pass(const Lane& lane);
-  void on_death(const Lane& lane, std::uint64_t sequence);
+  void on_death(const Lane& lane, std::uint64_t sequence, WorkerTag lost);
   void postpone(OutboxLane& lane, std::uint64_t sequence, wire::Tries tries, Duration delay);
   // Until the message is due, but at most kLongestSleep.
   [[nodiscard]] Duration wait_for(const store::OutboxMessage& message) const;

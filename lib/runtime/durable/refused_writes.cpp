@@ -107,7 +107,7 @@ void RefusedWrites::discard_entity(Record& record, const std::string& why) {
   std::uint64_t& last = fenced[OutputSource::of(record.id).entity];
   last = std::max(last, record.activation);
   if (Cell* const cell = shard.entities.cells.find(record.id))
-    entities_.moves.host_lost(shard.entities, *cell, why, HostFate::rolled_back);
+    entities_.moves.host_lost(shard.entities, *cell, why, {HostFate::rolled_back});
   if (const auto replies = shard.late_replies.extract(record.id))
     entities_.outputs.fail_unsaved(replies.mapped());
   if (const auto sends = shard.late_sends.extract(record.id)) {

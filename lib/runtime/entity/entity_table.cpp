@@ -58,8 +58,8 @@ LetterTraits traits_of(const EntityKind& kind, const std::vector<MethodOptions>&
     // An entity could put that header on a tell, but its outbox would add an operation id.
     traits.event = headers.outbox && !headers.operation && !headers.event.empty();
     traits.not_a_read = headers.read && traits.access != MethodAccess::read_only;
-    traits.suspect = headers.outbox && headers.tries && headers.tries->deaths > 0;
-    traits.prime_suspect = traits.suspect && headers.tries->deaths > 1;
+    traits.suspect = headers.outbox && headers.tries && headers.tries->deaths.count > 0;
+    traits.prime_suspect = traits.suspect && headers.tries->deaths.count > 1;
     traits.traced = headers.traceparent && wire::parse_traceparent(*headers.traceparent);
     traits.adaptable = headers.json || !headers.unset.empty();
     traits.reminder = headers.reminder.has_value();

@@ -269,7 +269,7 @@ void ShardMoves::restore(EntityShard& shard, ShardRecords records) {
 // Ends an activation without its hook. Its code may still be running, so the mailbox gets a new
 // cell.
 void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
-                         std::optional<StopReason> reason, HostFate host) {
+                         std::optional<StopReason> reason, LostHost host) {
   if (cell.phase() == core::Phase::inactive) {
     if (cell.work != nullptr) Activations::drop_dormant(*cell.work);
     return;
@@ -283,7 +283,7 @@ void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
   work.cell->work = std::exchange(old->work, nullptr);
   parts_.table.schedule(work);
   for (const std::shared_ptr<Turn>& turn : work.turns) {
-    if (host != HostFate::rolled_back) parts_.faults.lose_tells(turn->letters);
+    if (host.fate != HostFate::rolled_back) parts_.faults.lose_tells(turn->letters);
   }
   parts_.turns.abandon(work, old, why, host);
 }
@@ -316,13 +316,13 @@ void ShardMoves::force(Work& work, StopReason reason) {
                              " reason=its handler did not end in time");
   if (!moves)
     return discard(shard, *cell, "the deactivation hook did not end within handoff_timeout", reason,
-                   HostFate::stuck);
+                   {HostFate::stuck});
   if (!kept) {
     parts_.activations.timers().cancel_all(shard.key(), cell->id());
     parts_.faults.note_loss(shard, entity_name(shard, *cell) + " lost its state: method " +
                                        std::string(method) + " did not end in time");
   }
-  discard(shard, *cell, kMovedWhileRunning, std::nullopt, HostFate::stuck);
+  discard(shard, *cell, kMovedWhileRunning, std::nullopt, {HostFate::stuck});
 }
 
 void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
@@ -430,7 +430,7 @@ void ShardMoves::drop_all(std::string_view why) {
   }
 }
 
-void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why, HostFate host) {
+void ShardMoves::host_lost(EntityShard& shard, Cell& cell, std::string_view why, LostHost host) {
   const Raised queue_only(context_.in_user_code);
   if (cell.phase() == core::Phase::active)
     parts_.activations.timers().cancel_all(shard.key(), cell.id());

@@ -69,7 +69,7 @@ class ShardMoves {
   // The shard has another owner already (`fenced`), or none.
   void drop(EntityShard& shard, bool fenced);
   // The entity's worker is gone. Queued messages and a saved state stay.
-  void host_lost(EntityShard& shard, Cell& cell, std::string_view why, HostFate host);
+  void host_lost(EntityShard& shard, Cell& cell, std::string_view why, LostHost host);
   // Discards the active entities of a durable shard, and fences their output. Queued messages stay.
   void interrupt(EntityShard& shard, std::string_view why);
   // Ends an activation without waiting for its code. The rest of its shard goes on serving.
@@ -96,7 +96,7 @@ class ShardMoves {
   void cancel_unstarted(EntityShard& shard);
   void force(EntityShard& shard);
   void discard(EntityShard& shard, Cell& cell, std::string_view why,
-               std::optional<StopReason> reason = std::nullopt, HostFate host = HostFate::alive);
+               std::optional<StopReason> reason = std::nullopt, LostHost host = {});
   void discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why);
   void discard_entities(EntityShard& shard, std::string_view why);
   void close(EntityShard& shard);

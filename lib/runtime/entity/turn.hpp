@@ -167,6 +167,10 @@ enum class Pause : std::uint8_t { none, no_lease, no_credit, no_host, no_store, 
 // `rolled_back`: the host is alive, and the database has refused the entity's changes.
 // `stuck`: the host is alive, and the entity's handlers may never end.
 enum class HostFate : std::uint8_t { alive, died, rolled_back, stuck };
+struct LostHost {
+  HostFate fate = HostFate::alive;
+  WorkerTag session{};  // of one that has died, unless its return would not excuse the message
+};
 
 // Keeps an abandoned handler's place under its type's max_concurrency. It may be null.
 using Permit = std::shared_ptr<const void>;

@@ -309,7 +309,7 @@ std::string Turns::activation_failed(Work& work, Turn& turn, std::string_view er
 }
 
 // Its outbox may be waiting for the answer to a later copy, which would otherwise run uncounted.
-void Turns::refuse_copies(Work& work, const Letter& suspect) {
+void Turns::refuse_copies(Work& work, const Letter& suspect, WorkerTag lost) {
   const auto identity = [](const Letter& letter) {
     const wire::Headers headers = wire::parse_headers(letter.message().headers);
     return std::string(headers.operation.value_or(headers.event));
@@ -317,25 +317,25 @@ void Turns::refuse_copies(Work& work, const Letter& suspect) {
   Letters copies = work.mailbox.take_if([&, own = identity(suspect)](const Letter& one) {
     return one.traits.outbox && identity(one) == own;
   });
-  while (!copies.empty()) refuse(copies.pop(), ReplyView::of(wire::worker_died_error()));
+  while (!copies.empty()) refuse(copies.pop(), ReplyView::of(wire::worker_died_error(lost)));
 }
 
 void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why,
-                    HostFate host) {
+                    LostHost host) {
   work.wakes.clear();
   if (work.turns.empty()) return;
   Status error(Errc::unknown_outcome, std::string(why));
-  if (host == HostFate::rolled_back) error = error.with_cause(kCauseRowRefused);
+  if (host.fate == HostFate::rolled_back) error = error.with_cause(kCauseRowRefused);
   Permit permit;  // the turns of a run share one
   while (!work.turns.empty()) {
     const std::shared_ptr<Turn> turn = work.turns.front();
-    if (host != HostFate::stuck && (permit == nullptr || !turn->followed))
+    if (host.fate != HostFate::stuck && (permit == nullptr || !turn->followed))
       permit = work.shard->kind.nested.outlive(turn->number);
     close(work, *turn);
     work.shard->backend->abandon(*turn, cell, permit);
-    const bool died = host == HostFate::died;
+    const bool died = host.fate == HostFate::died;
     const Letter* const cause = turn->kind == Turn::Kind::activate ? work.mailbox.front() : nullptr;
-    if (died && cause != nullptr && cause->traits.outbox) refuse_copies(work, *cause);
+    if (died && cause != nullptr && cause->traits.outbox) refuse_copies(work, *cause, host.session);
     end_sharers(*turn);
     if (turn->durable) parts_.outputs.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
@@ -345,8 +345,8 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
       const CallPtr call = std::move(letter.call);
       // Only the store and the outbox can have it run again.
       if (died && call && call->from_outbox && (turn->durable || call->slot != 0)) {
-        parts_.calls.suspect(*call);
-        refuse_copies(work, letter);
+        parts_.calls.suspect(*call, host.session);
+        refuse_copies(work, letter, host.session);
       } else if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
         parts_.calls.fail(*call, ReplyView::of(error));
       } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {

@@ -36,7 +36,7 @@ class Turns {
     submit(turn, result);
   }
   // Closes all turns of an entity whose shard cannot wait; their messages end in unknown_outcome.
-  void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why, HostFate host);
+  void abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_view why, LostHost host);
 
   // These end a message that has not run.
   void refuse(std::unique_ptr<Letter> letter, const ReplyView& error);
@@ -50,7 +50,7 @@ class Turns {
 
  private:
   void close(Work& work, Turn& turn);
-  void refuse_copies(Work& work, const Letter& suspect);
+  void refuse_copies(Work& work, const Letter& suspect, WorkerTag lost);
   void end_sharers(Turn& turn);
   void end_outbox_call(const EntityShard& shard, const CallPtr& call);
   void measure(Work& work, Turn& turn);

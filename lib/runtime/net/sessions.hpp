@@ -72,6 +72,7 @@ struct FrontSession {
   // The node could no longer pass a tell on. Answering a later PING or ask would confirm it.
   bool told_too_late = false;
   Duration max_pause{};
+  WorkerTag worker_tag;
   bool takes_reports = false;  // of pressure, and refuses its own tells then
   std::uint32_t max_batch = 1;
   core::CreditGrant credit{0, 0};

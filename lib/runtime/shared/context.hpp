@@ -16,6 +16,7 @@
 #include "base/marks.hpp"
 #include "base/model/cluster.hpp"
 #include "base/model/cluster_side.hpp"
+#include "base/model/worker_deaths.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
 #include "core/access/policy.hpp"
@@ -250,6 +251,7 @@ struct DataContext {
   bool older_readers = false;                         // see store::Commit
   Marks rare;
   NodeMeters meters;
+  WorkerReturns worker_returns;
 
   explicit DataContext(DataConfig c)
       : config(std::move(c)),

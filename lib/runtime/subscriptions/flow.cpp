@@ -264,7 +264,7 @@ void Flow::send(const LanePtr& lane, Plan plan) {
   const std::string receiver = subscription_.receiver_of(source);
   const std::string name = cursor_name(subscription_.source, source);
   const store::Timeline timeline = lane->record.shard.timeline;
-  const std::uint32_t deaths = mark_of(*lane).failure.value_or(Failure()).deaths;
+  const std::uint32_t deaths = mark_of(*lane).failure.value_or(Failure()).deaths.count;
   const milliseconds timeout = lane->backoff.timeout(kDefaultAskTimeout);
   const bool probes = plan.kind == Plan::Kind::probe;
   Delivery delivery{
@@ -374,9 +374,13 @@ void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view no
   Failure& failure = *mark.failure;
   std::string scratch;
   failure.error = wire::clean_text(error.message().substr(0, kErrorBytesMax), scratch);
-  failure.deaths = error.cause() == wire::kCauseWorkerDied ? failure.deaths + 1 : 0;
+  if (error.cause() == wire::kCauseWorkerDied) {
+    failure.deaths.add(wire::lost_session(ReplyView::of(error)), parts_.context.worker_returns);
+  } else {
+    failure.deaths = {};
+  }
   // From its third attempt, it runs apart from the other suspects.
-  if (failure.deaths == 1 || failure.deaths == 2)
+  if (failure.deaths.count == 1 || failure.deaths.count == 2)
     failure.error = "its worker has died, perhaps of another event; wait for the next attempts";
   failure.time_ms = std::max<std::int64_t>(parts_.now_ms(), 1);
   if (std::has_single_bit(++failure.attempts)) {

@@ -27,6 +27,11 @@ TEST(Causes, LeaveTheDetailsAsTheyWere) {
   EXPECT_EQ(rejection.details(), lookalike);
 }
 
+TEST(Causes, NameTheSessionOfALostWorker) {
+  for (const WorkerTag lost : {WorkerTag{}, WorkerTag{1}, WorkerTag{kMaxWireInteger}})
+    EXPECT_EQ(lost_session(ReplyView::of(over_the_wire(worker_died_error(lost)))), lost);
+}
+
 TEST(Causes, AreNotReadFromTheTextOfThisRelease) {
   for (const Status& error : {worker_died_error(), redelivery_error(milliseconds(5), "")}) {
     EXPECT_EQ(v0_3::meaning_of(error.code(), error.text()).cause, error.cause());

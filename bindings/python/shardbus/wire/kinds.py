@@ -77,6 +77,7 @@ class Kind(enum.IntEnum):
     DONE = 26
     WORK_PROBE = 27
     WORK_REPORT = 28
+    ATTACHED = 29
     MOVED = 30
     TABLE = 31
     FENCE = 32

@@ -109,6 +109,7 @@ class Worker(Caller):
         for kind in self._classes.values():
             kind.on_loop = declaration.methods_on_loop(kind)
         self._session.settings = settings._replace(
+            sender=new_sender(),
             process=declaration.process(len(settings.addresses), self._max_pause_ms, self._threads,
                                         self._classes),
             behaviours=declaration.behaviours(self._classes))

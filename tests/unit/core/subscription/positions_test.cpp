@@ -1,0 +1,23 @@
+#include "core/subscription/positions.hpp"
+
+#include <gtest/gtest.h>
+
+namespace shardbus::subscription::positions_test {
+namespace {
+
+// Stores hold these bytes, so they have to stay readable.
+TEST(StoredMark, HasAFailureWithOrWithoutLostSessions) {
+  const std::string head = "\x99\x01\xa1r\x02\x03\x04\xc2\xc2";
+  const std::string failure = "\x05\xa0\x06\x03\x07\xc2\xa1x";
+  Mark mark{"r", 1, 1000, 2, 3, 4, false, false, Failure{5, "", 6, {3}, 7, false, "x"}, 8};
+  const auto expect_stored_as = [&mark](const std::string& bytes) {
+    EXPECT_EQ(mark.row().payload, bytes);
+    EXPECT_EQ(Mark::decode(mark.row().due_ms, bytes), mark);
+  };
+  expect_stored_as(head + "\x97" + failure + "\x08");
+  mark.failure->deaths.sessions = {WorkerTag{1}, WorkerTag{3}, WorkerTag{5}};
+  expect_stored_as(head + "\x98" + failure + "\x93\x01\x03\x05\x08");
+}
+
+}  // namespace
+}  // namespace shardbus::subscription::positions_test
