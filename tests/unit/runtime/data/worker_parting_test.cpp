@@ -18,6 +18,7 @@ class WorkerPartingTest : public TwoPlanesTest {
       : TwoPlanesTest(std::move(config)) {
     connect();
     attach(kFirst);
+    exchange();  // B would take a discarded `attached` for a gap in the link
     pass(a_, [&] { a_.own("job"); });
     pass(b_, [&] { b_.owner("job", key_of(1)); });
   }
