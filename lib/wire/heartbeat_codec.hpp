@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/model/heartbeat.hpp"
-#include "wire/envelope.hpp"
+#include "wire/codec.hpp"
 
 namespace shardbus::wire {
 
