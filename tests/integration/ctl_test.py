@@ -422,6 +422,13 @@ def test_bench_tells_are_all_handled(layout):
     assert result["tells_per_s"] > 0 and result["cpu_us_per_tell"] > 0
 
 
+@pytest.mark.parametrize("shape", ["--skew=zipf", "--entities=2"])
+def test_bench_tells_overflow_no_mailbox_of_a_handler_thread(shape):
+    result = ctl_json("bench", "throughput", "--tells", "--asks", "30000", "--workers", "1", shape)
+    assert result["tells"] + result["asks"] == 30000
+    assert result["errors"] == result["lost"] == result["out_of_order"] == 0
+
+
 @pytest.mark.full
 def test_bench_takes_fewer_large_payloads_at_a_time():
     result = ctl_json("bench", "throughput", "--asks", "1000", "--payload", "262144")

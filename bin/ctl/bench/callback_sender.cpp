@@ -34,8 +34,12 @@ class CallbackSender final : public Sender {
     slot.messages = std::min<std::uint64_t>(with_each() ? 1 : burst_, left());
     slot.busy = true;
     slot.sent = now;
-    for (std::uint64_t i = 1; i < slot.messages; ++i) tell();
-    slot.ask = next();
+    if (options().mailbox_share > 0 && slot.messages > 1) {
+      slot.ask = next_to(tell_within_mailboxes(slot));
+    } else {
+      for (std::uint64_t i = 1; i < slot.messages; ++i) tell(next());
+      slot.ask = next();
+    }
     ++tally_.asks;
     via().ask(message(slot.ask), kAskTimeout,
               [this, index, ask = slot.ask.ask](const shardbus::ReplyView& reply) {
@@ -43,9 +47,26 @@ class CallbackSender final : public Sender {
               });
   }
 
-  void tell() {
+  // Entities take turns on handler threads, so an answer says nothing about the other mailboxes.
+  // Returns the entity to ask, and ends the burst early if that one is due. A mailbox thus has at
+  // most `limit` tells before each of the two open asks, and as many behind them.
+  std::uint32_t tell_within_mailboxes(Slot& slot) {
+    const std::uint32_t limit = std::max(options().mailbox_share / 4, 1U);
+    const std::uint64_t planned = std::exchange(slot.messages, 1);
+    unasked_.resize(options().entities->size());
+    std::pair<std::uint32_t, std::uint32_t> busiest;  // its tells, and the entity
+    for (; slot.messages < planned && busiest.first < limit; ++slot.messages) {
+      const Sent sent = next();
+      tell(sent);
+      busiest = std::max(busiest, {++unasked_[sent.entity], sent.entity});
+    }
+    unasked_[busiest.second] = 0;
+    return busiest.second;
+  }
+
+  void tell(const Sent& sent) {
     ++tally_.tells;
-    const shardbus::Status told = via().tell(message(next()));
+    const shardbus::Status told = via().tell(message(sent));
     if (!told) note_error(told, "tell: ");
   }
 
@@ -84,6 +105,7 @@ class CallbackSender final : public Sender {
   std::vector<Slot> slots_;
   std::uint32_t burst_;
   std::vector<std::uint32_t> free_;
+  std::vector<std::uint32_t> unasked_;  // by entity: the tells since its last ask
   bool refilling_ = false;
   bool opened_ = false;
 };

@@ -58,12 +58,15 @@ std::vector<std::shared_ptr<shardbus::Messenger>> Driver::ways_in() const {
 // Entities take each number for a sender of its own.
 SenderOptions Driver::next_sender() {
   const bool counts = options_.handler == "count";
+  const auto senders = static_cast<std::uint32_t>(ways_in().size());
+  const std::uint32_t share = std::max(shardbus::TypeOptions{}.mailbox_messages / senders, 1U);
   return {counts ? "counter" : cluster_->type(),
           numbered_++,
           entities_,
           options_.window,
           options_.payload,
-          counts};
+          counts,
+          options_.workers > 0 ? share : 0};
 }
 
 void Driver::make_senders() {

@@ -68,9 +68,14 @@ bool Sender::wait_until(steady_clock::time_point deadline) {
 }
 
 Sender::Sent Sender::next() {
+  return next_to(with_each_ ? static_cast<std::uint32_t>(started_)
+                            : options_.entities->pick(random_));
+}
+
+Sender::Sent Sender::next_to(std::uint32_t entity) {
   Sent sent;
   sent.ask = static_cast<std::uint32_t>(started_++);
-  sent.entity = with_each_ ? sent.ask : options_.entities->pick(random_);
+  sent.entity = entity;
   sent.sequence = sent_[sent.entity]++;
   if (options_.counts) return sent;
   const Stamp stamp{sent.ask, sent.entity, sent.sequence, options_.sender};

@@ -31,6 +31,8 @@ struct SenderOptions {
   std::uint32_t window = 0;  // messages in flight
   std::size_t payload = 0;   // bytes, at least those of Stamp
   bool counts = false;  // the entities are new counters that nobody else adds to, and no echoes
+  // How many of its tells may wait for one entity. 0: the entities run inline, so none wait.
+  std::uint32_t mailbox_share = 0;
 };
 
 // A paced sender's thread and its callbacks write at the same time. What both touch goes back and
@@ -99,6 +101,7 @@ class Sender {
   }
   // Draws the next entity and numbers its message, which message() gives until the next call.
   Sent next();
+  Sent next_to(std::uint32_t entity);
   [[nodiscard]] shardbus::Outgoing message(const Sent& sent) const;
   void check(const Sent& sent, const shardbus::ReplyView& reply);
   void note_error(const std::string& text);
