@@ -68,10 +68,8 @@ class Worker(Caller):
             "max_pause", 0 if max_pause is None else max_pause, days=1)
         needs = declaration.needs(self._classes, {mark.name: mark.placement for _, mark in hosted},
                                   self._max_pause_ms)
-        sender = new_sender()
-        # Workers with the same list would otherwise all go to its first node.
-        settings = Settings("worker", sender, name, cluster, types, window,
-                            addresses=listed(addresses), first=sender, max_waiting=MAX_WAITING,
+        settings = Settings("worker", 0, name, cluster, types, window,
+                            addresses=listed(addresses), max_waiting=MAX_WAITING,
                             credentials=credentials(client_key, server_key), needs=needs)
         self._session = Session(settings)
         Caller.__init__(self, Link(self._session))
@@ -108,8 +106,10 @@ class Worker(Caller):
         settings = self._session.settings
         for kind in self._classes.values():
             kind.on_loop = declaration.methods_on_loop(kind)
+        sender = new_sender()
         self._session.settings = settings._replace(
-            sender=new_sender(),
+            sender=sender,
+            first=sender,  # workers with the same list would otherwise all go to its first node
             process=declaration.process(len(settings.addresses), self._max_pause_ms, self._threads,
                                         self._classes),
             behaviours=declaration.behaviours(self._classes))
