@@ -137,6 +137,9 @@ shardbus_seeds(backlog_with_failures --enqueue --versions --seed 1049942493 --se
 # In this one a stored tell is delivered again while its first attempt is running, which then fails.
 shardbus_seeds(repeat_of_a_failing_tell --enqueue --versions --seed 1049942472 --seeds 1)
 
+# In this one a repeat is cancelled just after the deadline of the first attempt.
+shardbus_seeds(cancel_after_a_deadline --enqueue --versions --seed 262374705333 --seeds 1)
+
 # In this one a worker stops with a backlog, and its node owns all shards of that type.
 shardbus_seeds(backlog_of_the_only_shard --versions --overload --seed 421827111519 --seeds 1)
 

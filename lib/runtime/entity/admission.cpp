@@ -237,7 +237,7 @@ bool Admission::is_exempt(const EntityShard& shard, const wire::Message& message
 // False: the message was refused, or was for the runtime itself.
 bool Admission::classify(EntityShard& shard, const wire::Message& message, LetterTraits& traits) {
   if (message.method == wire::kCancelMethod && message.kind == wire::Kind::tell) {
-    cancel_asks(table_, shard, message, context_.now);
+    cancel_asks(table_, asks_, shard, message, context_.now);
     return false;
   }
   if (message.method == wire::kWatch) {

@@ -13,9 +13,19 @@ bool has_queued_repeat(const Work& work, const Call& call) {
   }) != nullptr;
 }
 
+// Their own timers may not have fired yet, and they must not get the `cancelled` of another caller.
+void take_expired_callers(Turn& turn, std::vector<ReplyAddress>& expired) {
+  for (Letter& letter : turn.letters) {
+    if (std::exchange(letter.progress.cancelled, true)) continue;
+    const Caller caller = letter.call ? std::exchange(letter.call->caller, {}) : letter.caller();
+    if (caller.address.valid()) expired.push_back(caller.address);
+  }
+}
+
 }  // namespace
 
-void cancel_asks(EntityTable& table, EntityShard& shard, const wire::Message& message, Time now) {
+void cancel_asks(EntityTable& table, AskTable& replies, EntityShard& shard,
+                 const wire::Message& message, Time now) {
   const Cell* const cell = shard.cells.find(message.id);
   wire::CancelledAsks asks;
   if (cell == nullptr || cell->work == nullptr || wire::decode(message.payload, asks) != Errc::ok)
@@ -32,6 +42,7 @@ void cancel_asks(EntityTable& table, EntityShard& shard, const wire::Message& me
   };
   remove_from(work.mailbox);
   table.schedule(work);
+  std::vector<ReplyAddress> expired;
   for (const std::shared_ptr<Turn>& turn : std::vector(work.turns.begin(), work.turns.end())) {
     if (turn->kind != Turn::Kind::invoke) continue;
     remove_from(turn->sharers);
@@ -45,8 +56,11 @@ void cancel_asks(EntityTable& table, EntityShard& shard, const wire::Message& me
       awaited |=
           !letter.call->repeats.empty() || (affected && has_queued_repeat(work, *letter.call));
     }
-    if (affected && !awaited) shard.backend->abort(turn);
+    if (!affected || awaited) continue;
+    take_expired_callers(*turn, expired);
+    shard.backend->abort(turn);
   }
+  for (const ReplyAddress& caller : expired) replies.answer(caller, {Errc::timeout, {}, {}});
 }
 
 }  // namespace shardbus::runtime

@@ -7,6 +7,7 @@ namespace shardbus::runtime {
 
 // Handles `$cancel`. Queued asks are removed. A turn is aborted once neither a caller nor a repeat
 // waits for it.
-void cancel_asks(EntityTable& table, EntityShard& shard, const wire::Message& message, Time now);
+void cancel_asks(EntityTable& table, AskTable& replies, EntityShard& shard,
+                 const wire::Message& message, Time now);
 
 }  // namespace shardbus::runtime
