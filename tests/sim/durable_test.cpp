@@ -50,6 +50,16 @@ TEST(DurableSeeds, HoldOnTwoNodesUnderLeaseMajority) {
   EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
 }
 
+// In this seed, a worker without slots has a long backlog in which many handlers fail.
+TEST(DurableSeeds, SendShortRunsWhileHandlersFail) {
+  RunOptions options = durable_seeds(1);
+  options.first = 895426785174;
+  options.scenario.enqueue = true;
+  const RunReport report = run_seeds(options, {});
+  ASSERT_FALSE(report.broken_seed) << report.broken;
+  EXPECT_LT(report.activity.at("worker_skips"), report.activity.at("worker_turns"));
+}
+
 TEST(DurableSeeds, CatchARemovedEpochCheck) {
   EXPECT_THAT(run_seeds(durable_seeds(200, "epoch-unchecked"), {}).broken,
               testing::ContainsRegex("committed under a stale epoch|is a stale read"));

@@ -269,6 +269,7 @@ void DurableWorker::report(Activation& activation, Turn& turn, TurnOutcome outco
     trace("reports turn " + std::to_string(number) + " of " + std::string(turn.invoke.head.id) +
           " with outcome " + std::to_string(static_cast<int>(outcome)));
   }
+  if (outcome == TurnOutcome::skipped) branch_.ledger.count("worker_skips");
   session_.report(number, outcome, data);
   activation.turns.remove_if([number](const Turn& one) { return one.invoke.head.turn == number; });
 }

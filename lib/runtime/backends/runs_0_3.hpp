@@ -5,14 +5,14 @@
 
 namespace shardbus::runtime {
 
-// Nothing tells how long such a worker will keep the call, so plain types send a fixed number.
+// Nothing tells how long such a worker will keep the call, so plain types send up to a limit.
 // Other durable types send only stored messages ahead, and few: those have no caller to refuse, and
 // one at a time they would drain a backlog by one message for each round trip.
 inline bool may_follow_untimed(const Work& work, const Letter& letter) {
   constexpr std::size_t kPerEntity = 256;
   constexpr std::uint32_t kStoredPerEntity = 16;
   const EntityKind& kind = work.shard->kind;
-  if (kind.options().max_concurrency > 0) return false;
+  if (kind.options().max_concurrency > 0 || work.turns.size() >= work.hints.run_limit) return false;
   if (!kind.overlaps && (!letter.traits.outbox || kind.options().redelivery.empty()))
     return work.turns.size() < kPerEntity;
   return letter.traits.outbox && kind.durable != nullptr &&
