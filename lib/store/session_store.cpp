@@ -256,7 +256,7 @@ void SessionStore::summarize(Done<std::vector<TypeSummary>> done) {
     auto types = session.summarize();
     // Such types hold the cluster's own leases.
     std::erase_if(types, [](const TypeSummary& one) {
-      return one.type.starts_with('$') && one.type != wire::kEnqueue;
+      return one.type.starts_with('$') && one.type != wire::kEnqueue && one.dead_letters == 0;
     });
     return types;
   }));

@@ -200,10 +200,9 @@ def test_a_restarted_worker_gets_the_rest():
     assert site.seen == site.sent
 
 
-@pytest.mark.parametrize("names", ["a", "ab"])
-def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began(names):
+def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began():
     with Postgres() as server, Backlog("--store", server.url, declare=shardbus.define) as site:
-        a, *_ = site.start(*names)
+        a, b = site.start("a", "b")
         site.filled.set()
         site.pause, slow = 0, a.client.entity("slow", "")
         with shardbus.Worker(a.address, site.classes):
@@ -212,52 +211,10 @@ def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began(names):
         for number in site.sent[1:]:
             slow.tell("take", {"number": number})
         a.client.flush(PATIENCE)
-        if names == "a":
-            a.daemon.terminate()
-            a.daemon.wait_for_log("worker.awaited")
-        else:
-            site.stop_a()
-        site.worker(site[names[-1]], site.classes)
+        site.stop_a()
+        site.worker(b, site.classes)
         assert a.wait_ended() == 0
     assert site.seen == site.sent
-
-
-@pytest.mark.parametrize("fault", ["no worker comes", "another worker cuts a tell"])
-def test_the_wait_for_a_worker_hides_no_loss(fault, tmp_path):
-    running, ended, closed = threading.Event(), threading.Event(), threading.Event()
-
-    @shardbus.host("other", shards=1)
-    class Other:
-        def hold(self, seconds):
-            running.set()
-            ended.wait(seconds)
-
-        @shardbus.on_deactivate
-        def close(self, reason):
-            closed.set()
-
-    comes = fault != "no worker comes"
-    with Backlog("--store", f"sqlite:{tmp_path}/db", declare=shardbus.define,
-                 deadline=600 if comes else 12) as site:
-        (a,) = site.start("a")
-        site.filled.set()
-        with shardbus.Worker(a.address, site.classes):
-            site.ask(0, "a").result()
-        wait_until(lambda: not any(a.owners("slow")), "its shard has no owner")
-        other = site.worker(a, [Other])
-        site.callback(ended.set)
-        a.client.entity("slow", "").tell("take", {"number": 1})
-        a.client.entity("other", "").tell("hold", PATIENCE if comes else 0)
-        assert running.wait(PATIENCE)
-        a.daemon.terminate()
-        a.daemon.wait_for_log("worker.awaited")
-        if comes:
-            assert other.stop(0.1).cut_work
-            wait_until(lambda: not a.admin("workers")["workers"])
-            site.worker(a, site.classes)
-        assert a.wait_ended(PATIENCE) == 6
-        assert "1 of the accepted messages" in a.log()
-        assert site.seen == [0, 1] if comes else closed.is_set()
 
 
 def test_the_node_counts_those_that_end_with_the_worker():

@@ -3,4 +3,4 @@ shardbus_module(data HOT data_plane.cpp front_dispatch.cpp front_door.cpp peer_d
   front_access.cpp partition_commands.cpp storage.cpp test_controls.cpp unfinished_work.cpp
   enqueue_intake.cpp queue_admin.cpp queue_host.cpp withdrawals.cpp)
 shardbus_module(admin SOURCES release_admin.cpp release_keeper.cpp view_backfill.cpp)
-shardbus_module(close SOURCES work_survey.cpp)
+shardbus_module(close SOURCES hostless_tells.cpp work_survey.cpp)

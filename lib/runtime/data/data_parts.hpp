@@ -5,6 +5,7 @@
 #include "runtime/backends/local_backend.hpp"
 #include "runtime/close/session_closer.hpp"
 #include "runtime/data/front_door.hpp"
+#include "runtime/data/hostless_tells.hpp"
 #include "runtime/data/partition_commands.hpp"
 #include "runtime/data/peer_door.hpp"
 #include "runtime/data/queue_host.hpp"
@@ -55,6 +56,7 @@ struct DataParts {
                                {catalog, entities, remote.workers(), front, links, router}};
   ViewBackfill backfill{context, {shards, entities.table, asks, router, release_keeper}};
   std::unique_ptr<Storage> storage{};  // null without a store
+  HostlessTells hostless{*this};
   Time born{};
   Standing standing{};
   bool finishing_work = false;  // it leaves, and still has messages or input of its own

@@ -263,6 +263,7 @@ void DataPlane::abandon(Errc code, std::string_view text) {
   parts_.front.dispatch().abandon();
   parts_.watched.close();
   parts_.watchers.close();
+  if (code == Errc::stopped) parts_.hostless.abandon();  // otherwise a successor takes them
   parts_.held.drop_held_tells(code);
   parts_.asks.abandon(code, text);
 }
@@ -289,6 +290,7 @@ void DataPlane::count_on(const DataPlane& former) {
   }
   parts_.shards.count_on(former.parts_.shards);
   parts_.entities.faults.count_on(former.parts_.entities.faults);
+  parts_.hostless.succeed(former.parts_.hostless);
   parts_.release_keeper.succeed(former.parts_.release_keeper);
   const Storage* const storage = former.parts_.storage.get();
   if (storage != nullptr && storage->subscriptions() != nullptr)

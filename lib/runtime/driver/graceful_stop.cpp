@@ -8,6 +8,8 @@
 namespace shardbus::runtime {
 namespace {
 
+constexpr std::string_view kDeadLetters = "the commit of its dead letters";
+
 std::uint64_t uncommitted_changes(DataParts& parts) {
   std::map<std::string, std::uint64_t> gauges;
   if (parts.storage != nullptr) parts.storage->add_counters(gauges);
@@ -80,35 +82,6 @@ std::string unread_replies(const Sessions& sessions) {
 
 }  // namespace
 
-bool GracefulStop::awaits_worker(DataPlane& plane, Time deadline) {
-  DataParts& parts = plane.parts();
-  const Time now = parts.context.now;
-  if (asks_until_ != kNever || deadline == kNever || parts.context.config.test != nullptr)
-    return false;
-  // A handoff may need the whole time, and the tells can wait for another node's worker after it.
-  if (!parts.links.members().empty()) return false;
-  begins_by_ = std::min(begins_by_, now + (deadline - now) / 2);
-  if (now >= begins_by_) return false;
-  for (const std::string_view name : parts.held.types_with_tells()) {
-    const TypeInfo* const type = parts.catalog.find(name);
-    if (type == nullptr || !type->was_durable) continue;
-    if (awaited_worker_) return true;  // the new worker's shards have yet to be placed
-    if (type->hosted() || parts.catalog.hosted_elsewhere(type->name)) continue;
-    parts.context.listener->log(
-        LogLevel::warn, "worker.awaited",
-        "type=" + type->name + " reason=its tells have no host, so the stop waits; start a worker");
-    awaited_worker_ = true;
-    note_earlier_losses(plane);
-    return true;
-  }
-  return false;
-}
-
-void GracefulStop::note_earlier_losses(DataPlane& plane) {
-  earlier_fault_ = plane.parts().entities.faults.last_serial();
-  earlier_lost_tells_ = plane.parts().entities.faults.lost_tells();
-}
-
 GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool has_input) {
   if (progress_.done) return progress_;
   has_input_ = has_input;
@@ -116,10 +89,12 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   const Time now = parts.context.now;
   if (asks_until_ == kNever) {
     asks_until_ = now;
-    if (!awaited_worker_) note_earlier_losses(plane);
+    earlier_fault_ = parts.entities.faults.last_serial();
+    earlier_lost_tells_ = parts.entities.faults.lost_tells();
   }
   deadline_ = std::min(deadline_, deadline);
   parts.entities.deadlines.leave_by(deadline_);
+  parts.hostless.step(deadline_);
   if (parts.standing.handed_over) {
     waits_for_ = close(plane);
   } else if (parts.standing.leaving) {
@@ -198,7 +173,11 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   const bool settled = parts.older_sessions.settle(working);
   limit_own_asks(plane, working);
   if (!own_asks_) return "its handlers and commits";
-  if (!parts.standing.gets_owners()) unroutable_tells_ += parts.held.refuse_unroutable();
+  if (!parts.standing.gets_owners()) {
+    if (parts.hostless.is_full()) return kDeadLetters;
+    parts.hostless.give_up();
+    unroutable_tells_ += parts.held.refuse_unroutable();
+  }
   const bool asked =
       parts.asks.slots().any([&parts](const Asks::Ask& ask) { return is_awaited(parts, ask); });
   const bool late = parts.context.now >= parts.entities.deadlines.cutoff();
@@ -249,7 +228,8 @@ std::string_view GracefulStop::close(DataPlane& plane) {
   parts.sessions.end_calls();
   // One more step, in which the calls that other threads have already made go out.
   if (std::exchange(progress_.senders, Senders::none) != Senders::none) return "its own calls";
-  return parts.peer_closer.finish() ? "" : "other nodes to acknowledge its close";
+  if (!parts.peer_closer.finish()) return "other nodes to acknowledge its close";
+  return parts.hostless.unstored() > 0 ? kDeadLetters : "";
 }
 
 void GracefulStop::give_up(DataPlane& plane) const {
@@ -278,10 +258,15 @@ Status GracefulStop::outcome(DataPlane& plane) const {
     add("the others removed this node as failed during its handoff; check its network");
   const MoveFaults& faults = parts.entities.faults;
   const std::uint64_t unhandled = plane.inspect().owed(asks_until_) + unroutable_tells_ +
-                                  faults.lost_tells() - earlier_lost_tells_;
+                                  parts.hostless.unstored() + faults.lost_tells() -
+                                  earlier_lost_tells_;
   if (unhandled > 0) {
     add(std::to_string(unhandled) + " of the accepted messages went unhandled: keep a host of " +
         "their types running until they are handled, or allow more time");
+  }
+  if (const std::uint64_t kept = parts.hostless.stored(); kept > 0) {
+    add(std::to_string(kept) + " of the accepted tells had no worker, and are dead letters: " +
+        "start one, and run `shardbusctl dead-letters --redeliver-all` for their type");
   }
   const std::size_t unanswered =
       parts.asks.slots().find_all([&](const auto& ask) { return is_awaited(parts, ask); }).size();

@@ -35,9 +35,6 @@ class GracefulStop {
     bool done = false;
   };
 
-  // Whether a lone node's stop should not begin yet, for at most half of its time. Tells to a
-  // durable type are waiting here for a worker, and a leaving node would get no shards for one.
-  bool awaits_worker(DataPlane& plane, Time deadline);
   // Call it every kStepInterval until it is done. Of several deadlines, the earliest counts. The
   // plane may be replaced by that of a new incarnation.
   // `has_input`: a port outside the plane still has messages for it.
@@ -48,7 +45,6 @@ class GracefulStop {
   [[nodiscard]] std::string_view waits_for() const { return waits_for_; }
 
  private:
-  void note_earlier_losses(DataPlane& plane);
   void hand_over(DataPlane& plane);
   StopStage stage_when_idle(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);
@@ -59,12 +55,11 @@ class GracefulStop {
   Progress progress_;
   std::string_view waits_for_ = "the handoff of its shards";
   Time deadline_ = kNever;
-  Time begins_by_ = kNever;
   Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
   std::shared_ptr<core::TerminationDetector> detector_ =
       std::make_shared<core::TerminationDetector>();
   bool calls_ended_ = false, outbox_settled_ = false, expects_hooks_ = false;
-  bool was_idle_ = false, has_input_ = false, awaited_worker_ = false;
+  bool was_idle_ = false, has_input_ = false;
   std::optional<std::set<std::uint64_t>> own_asks_;  // the slots that the stop waits for
   // Losses from before the stop are not its outcome.
   std::uint64_t earlier_fault_ = 0, earlier_lost_tells_ = 0;

@@ -5,4 +5,5 @@ shardbus_module(data
   refused_writes.cpp
   event_publisher.cpp followers.cpp purges.cpp
   patch_log.cpp store_link.cpp store_watch.cpp stored_history.cpp turn_recorder.cpp)
-shardbus_module(admin SOURCES document_store.cpp index_keeper.cpp release_store.cpp)
+shardbus_module(admin SOURCES document_store.cpp index_keeper.cpp release_store.cpp
+  undelivered_tells.cpp)

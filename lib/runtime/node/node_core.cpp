@@ -534,7 +534,7 @@ Status NodeCore::leave_by(Time deadline) {
   }
   while (!done && !stopped()) {
     link_->run_and_wait([&](DataPlane& plane) {
-      if (stopped() || graceful_.awaits_worker(plane, deadline)) return;
+      if (stopped()) return;
       const GracefulStop::Progress progress = graceful_.step(plane, deadline, ports_.has_input());
       if (std::exchange(stage_, progress.stage) != progress.stage) control_->leave(progress.stage);
       senders_ = progress.senders;

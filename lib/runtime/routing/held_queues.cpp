@@ -152,6 +152,7 @@ std::size_t HeldQueues::tells(bool with_unknown_types) const {
 
 std::size_t HeldQueues::refuse_unroutable() {
   if (held_total_ == 0) return 0;
+  give_up_durable_tells([](std::string_view) { return true; });
   const std::size_t before = tells();
   std::vector<HeldMessage> over;
   const auto take = [&](HeldMessages& queue) {
@@ -188,20 +189,26 @@ std::vector<wire::Message> HeldQueues::messages() const {
   return all;
 }
 
-std::vector<std::string_view> HeldQueues::types_with_tells() const {
-  const auto has_tell = [](const HeldMessages& queue) {
-    return std::ranges::any_of(queue, [](const HeldMessage& held) {
-      return held.slot == 0 && wire::own_envelope(held.envelope).kind == wire::Kind::tell;
-    });
-  };
-  std::vector<std::string_view> names;
-  for (const auto& [name, queue] : unknown_) {
-    if (has_tell(queue)) names.emplace_back(name);
+void HeldQueues::give_up_durable_tells(const std::function<bool(std::string_view)>& of_type) {
+  if (held_total_ == 0 || !keeper_) return;
+  for (auto& [name, queue] : unknown_) {
+    if (of_type(name) && was_durable(name)) pass_to_keeper(queue);
   }
-  for (const Type& type : shards_.types()) {
-    if (std::ranges::any_of(type.shards, has_tell, &Shard::held)) names.emplace_back(type.name);
+  for (Type& type : shards_.types()) {
+    if (!of_type(type.name) || !was_durable(type.name)) continue;
+    for (Shard& shard : type.shards) {
+      if (shard.route.fence_id() == 0) pass_to_keeper(shard.held);
+    }
   }
-  return names;
+}
+
+void HeldQueues::pass_to_keeper(HeldMessages& queue) {
+  std::erase_if(queue, [this](const HeldMessage& held) {
+    const wire::Envelope envelope = wire::own_envelope(held.envelope);
+    if (envelope.kind != wire::Kind::tell || !keeper_(envelope.message)) return false;
+    took_out(held);
+    return true;
+  });
 }
 
 // Nobody waits for these: what becomes of them is counted and written down.
@@ -236,10 +243,18 @@ bool HeldQueues::was_hosted(const std::string& type) {
          (store != nullptr && std::ranges::count(store->describe().types, type) > 0);
 }
 
+bool HeldQueues::was_durable(const std::string& type) {
+  const Type* const known = shards_.find_type(type);
+  return known != nullptr ? known->info->was_durable : was_hosted(type);
+}
+
 void HeldQueues::end(const std::vector<HeldMessage>& over) {
   for (const HeldMessage& held : over) {
     const wire::Envelope envelope = wire::own_envelope(held.envelope);
     const std::string type(envelope.message.type);
+    const bool may_be_kept =
+        keeper_ && envelope.kind == wire::Kind::tell && held.ends_in != Errc::invalid_argument;
+    if (may_be_kept && was_durable(type) && keeper_(envelope.message)) continue;
     const bool unhosted = held.ends_in == Errc::no_such_type && was_hosted(type);
     const Status error = unhosted ? no_worker_hosts(type) : Status(held.ends_in, type);
     if (held.slot == 0) {

@@ -1,6 +1,7 @@
 // Buffers messages that cannot be routed yet, within the node's limits, and expires them.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -35,19 +36,25 @@ class HeldQueues {
   void drop_held_tells(Errc code);
   void drop_tells_for_unknown_types();
   // For a node that will learn of no more owners: ends all that does not wait for a fence in
-  // `stopped`. Returns how many tells to known types were among that.
+  // `stopped`. Returns how many tells to known types were dropped.
   std::size_t refuse_unroutable();
+  // From now on, a tell to a durable type is dropped only if `keeper` returns false for it.
+  using Keeper = std::function<bool(const wire::Message&)>;
+  void keep_durable_tells(Keeper keeper) { keeper_ = std::move(keeper); }
+  // Passes those of these types to the keeper now. What it does not take goes on waiting.
+  void give_up_durable_tells(const std::function<bool(std::string_view)>& of_type);
 
   [[nodiscard]] std::size_t size() const { return held_total_; }
   [[nodiscard]] std::size_t tells(bool with_unknown_types = false) const;
   // Valid until the next change.
   [[nodiscard]] std::vector<wire::Message> messages() const;
-  [[nodiscard]] std::vector<std::string_view> types_with_tells() const;  // likewise
   [[nodiscard]] std::size_t bytes() const { return held_bytes_; }
   [[nodiscard]] QueueSize amount() const { return {held_total_, held_bytes_}; }
 
  private:
   bool was_hosted(const std::string& type);
+  bool was_durable(const std::string& type);
+  void pass_to_keeper(HeldMessages& queue);
   void adopt(Type& type, HeldMessages queue);
   bool take_room(const HeldMessage& held);
   void end(const std::vector<HeldMessage>& over);  // each in its `ends_in`
@@ -56,6 +63,7 @@ class HeldQueues {
   ShardTable& shards_;
   AskTable& asks_;
   std::map<std::string, HeldMessages, std::less<>> unknown_;  // no such type yet
+  Keeper keeper_;
   std::size_t held_total_ = 0;
   std::uint64_t put_backs_ = 0;
   std::size_t held_bytes_ = 0;
