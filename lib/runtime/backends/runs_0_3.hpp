@@ -12,7 +12,8 @@ inline bool may_follow_untimed(const Work& work, const Letter& letter) {
   constexpr std::size_t kPerEntity = 256;
   constexpr std::uint32_t kStoredPerEntity = 16;
   const EntityKind& kind = work.shard->kind;
-  if (kind.options().max_concurrency > 0 || work.turns.size() >= work.hints.run_limit) return false;
+  if (kind.options().max_concurrency > 0) return false;
+  if (kind.durable != nullptr && work.turns.size() >= work.hints.run_limit) return false;
   if (!kind.overlaps && (!letter.traits.outbox || kind.options().redelivery.empty()))
     return work.turns.size() < kPerEntity;
   return letter.traits.outbox && kind.durable != nullptr &&
