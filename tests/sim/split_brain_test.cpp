@@ -89,6 +89,17 @@ TEST_F(SplitBrain, TheMajorityKeepsItsStateHoweverLongTheFirewallStood) {
   }
 }
 
+TEST_F(SplitBrain, AnOperatorsDownOnTheSmallerSideStartsNoSecondCopy) {
+  for (const int told : {0, 1}) {
+    start(5);
+    const std::size_t before = owned(0) + owned(1);
+    cut({0, 1}, {2, 3, 4}, false, false);
+    world_->down(told, 4);
+    run(500ms);
+    EXPECT_EQ(owned(0) + owned(1), before) << "told machine " << told;
+  }
+}
+
 TEST_F(SplitBrain, EveryMemberOfTheSmallerSideRejoins) {
   start(7);
   cut({0, 1, 2}, {3, 4, 5, 6}, true, true);

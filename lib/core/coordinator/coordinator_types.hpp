@@ -44,6 +44,9 @@ struct View {
   bool strict_homes = true;
   bool newer_table =
       false;  // a member that is heard has a newer table than this node: it is coming
+  // Said to be dead, while no quorum has agreed to their removal. If this node is cut off, they go
+  // on with their shards among the others.
+  KeySet unproven_dead{};
   friend bool operator==(const View&, const View&) = default;
 };
 struct Tick {};  // acts on everything that was heard

@@ -139,7 +139,8 @@ void Handoffs::repair(Time now, const ShardName& name, Shard& shard) {
     case OpKind::freeze: {
       const NodeKey keeper = op.kind == OpKind::handoff ? op.from : op.prefer;
       if (!members_.alive(op.to)) {
-        if (!homes_.may_rehome(name.type)) return;  // it may have got the shard, and still run it
+        // It may have got the shard, and still run it.
+        if (!homes_.may_rehome(name.type, op.to)) return;
         tenure_.rare.hit(Mark::handoff_target_died);
         shard.op = Op{};
         if (members_.alive(keeper)) {

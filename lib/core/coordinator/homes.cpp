@@ -44,7 +44,8 @@ NodeKey Homes::pin_of(const ShardName& shard) const {
 
 // Of a strict type a member that has not reported may own any shard, whatever the table says. What
 // nobody that was heard hosts may be strict; what was strict once stays so, whoever is left.
-bool Homes::may_rehome(const std::string& name) const {
+bool Homes::may_rehome(const std::string& name, NodeKey from) const {
+  if (contains(members_.view().unproven_dead, from)) return false;
   const auto type = book_.types().find(name);
   const bool known =
       std::any_of(members_.peers().begin(), members_.peers().end(),
@@ -59,7 +60,7 @@ bool Homes::fixed(const ShardName& name, const Shard& shard, const Peer* owner) 
   if (busy || members_.alive(shard.former) || book_.types().at(name.type).reserves(name.shard))
     return true;
   if (!members_.view().first_homes && !shard.entry.generation.known()) return true;
-  if (owner == nullptr || owner->dead) return !may_rehome(name.type);
+  if (owner == nullptr || owner->dead) return !may_rehome(name.type, shard.entry.owner);
   if (!owner->reachable || !owner->heard) return true;
   // What a cordoned node has, it keeps.
   const std::size_t count = book_.types().at(name.type).count();

@@ -21,7 +21,7 @@ class Homes {
   [[nodiscard]] std::vector<const Peer*> homes_for(const std::string& type,
                                                    std::size_t count) const;
   [[nodiscard]] NodeKey pin_of(const ShardName& shard) const;
-  [[nodiscard]] bool may_rehome(const std::string& name) const;
+  [[nodiscard]] bool may_rehome(const std::string& name, NodeKey from) const;
   [[nodiscard]] bool fixed(const ShardName& name, const Shard& shard, const Peer* owner) const;
   [[nodiscard]] std::string why_frozen() const;
 

@@ -202,7 +202,7 @@ bool Recovery::resolve_open_claim(Time now, const ShardName& name, Shard& shard,
         shard.held = true;
       } else if (next_alive) {
         handoffs_.start_freeze(now, shard, top.other, top.generation, keeper);
-      } else if (!homes_.may_rehome(name.type)) {
+      } else if (!homes_.may_rehome(name.type, top.other)) {
         shard.held = true;  // its next owner may have got it, and still run it
       } else if (keeper != kNoNode) {
         handoffs_.start(now, shard, OpKind::rehome, kNoNode, keeper, kNoNode, Cause::undone);

@@ -175,6 +175,7 @@ coordinator::View Allocator::coordinator_view() const {
   coordinator::View view;
   view.first_homes = roster_.members_up() >= context_.config.min_members;
   view.strict_homes = context_.now >= strict_.free_at();
+  view.unproven_dead = liveness_.unproven();
   for (const Member& member : roster_.set().members) {
     const NodeKey key = member.node.key;
     coordinator::Peer peer;

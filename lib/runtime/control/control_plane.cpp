@@ -51,7 +51,7 @@ struct Recipient {
   }
   void operator()(const JoinRefused& m) const { parts.applicant.on_refusal(m); }
   void operator()(const DownRequest& m) const {
-    if (takes_part(parts.roster.set(), from)) parts.deaths.learn(m.node, "operator");
+    if (takes_part(parts.roster.set(), from)) parts.deaths.believe(m.node, "operator");
   }
 };
 

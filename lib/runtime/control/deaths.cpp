@@ -26,6 +26,7 @@ void Deaths::learn(NodeKey node, const std::string& why) {
     context_.rare.hit(Mark::death_of_stranger);
     return;
   }
+  if (liveness_.prove(node)) context_.stale.look_again();
   if (!liveness_.add_dead(node)) return;
   // An open pull may have gone to that node.
   replica_.allow_pull();
@@ -34,6 +35,12 @@ void Deaths::learn(NodeKey node, const std::string& why) {
   context_.stale.look_again();
   outbox_.event(Severity::warn, "failure.dead", shardbus::to_text(node) + ": " + why);
   liveness_.step(failure::ProofOfDeath{node});
+}
+
+void Deaths::believe(NodeKey node, const std::string& why) {
+  if (contains(liveness_.dead(), node)) return;
+  learn(node, why);
+  if (contains(liveness_.dead(), node)) liveness_.add_unproven(node);
 }
 
 // Returns false for what an older incarnation says, and for a second node of one name. `admitted`:
@@ -77,7 +84,7 @@ bool Deaths::note_incarnation(const NodeInfo& node, bool admitted) {
 void Deaths::down_by_name(const std::string& name, const std::string& actor) {
   for (const Member& member : roster_.set().members) {
     if (member.node.name != name) continue;
-    learn(member.node.key, actor.empty() ? "operator" : "operator " + actor);
+    believe(member.node.key, actor.empty() ? "operator" : "operator " + actor);
     return;
   }
   outbox_.event(Severity::warn, "membership.down_unknown", name);

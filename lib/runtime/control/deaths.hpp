@@ -20,6 +20,8 @@ class Deaths {
          Liveness& liveness, TableReplica& replica, Gossip& gossip, Connections& connections);
 
   void learn(NodeKey node, const std::string& why);
+  // As `learn`, but on the word of an operator or another member, which may be wrong.
+  void believe(NodeKey node, const std::string& why);
   bool note_incarnation(const NodeInfo& node, bool admitted);
   void down_by_name(const std::string& name, const std::string& actor);
 

@@ -53,7 +53,7 @@ void DigestIntake::accept(const Digest& digest) {
         digest.set.stamp.number < self->age)
       gossip_.answer(digest.from.key);
   }
-  for (const NodeKey key : digest.dead) deaths_.learn(key, "told by a member");
+  for (const NodeKey key : digest.dead) deaths_.believe(key, "told by a member");
   if (outbox_.stopped()) return;
   leadership_.feed();
   leadership_.see_digest(digest, [this](NodeKey to) { gossip_.answer(to); });

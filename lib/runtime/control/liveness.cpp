@@ -63,6 +63,7 @@ void Liveness::watch_members() {
   if (std::erase_if(dead_, buried) > 0) context_.stale.unheard = true;
   std::erase_if(heard_at_, [&](const auto& heard) { return !takes_part(set, heard.first); });
   std::erase_if(counted_by_, buried);
+  std::erase_if(unproven_, buried);
   for (const Member& member : set.members) {
     const NodeKey key = member.node.key;
     if (key == context_.self || detector_.watches(key)) continue;

@@ -47,6 +47,10 @@ class Liveness {
   [[nodiscard]] const KeySet& dead() const { return dead_; }
   [[nodiscard]] const KeySet& presumed() const { return presumed_; }
   bool add_dead(NodeKey node) { return insert(dead_, node); }  // false: known before
+  // Those of the dead for which this node has only the word of an operator or another member.
+  [[nodiscard]] const KeySet& unproven() const { return unproven_; }
+  void add_unproven(NodeKey node) { insert(unproven_, node); }
+  bool prove(NodeKey node) { return erase(unproven_, node); }  // false: it was not unproven
 
  private:
   void note(const std::vector<failure::Output>& outputs);
@@ -61,7 +65,8 @@ class Liveness {
   Time vouched_at_{};
   KeySet counted_by_;  // whose digests had this node in their set
   KeySet dead_;        // proven dead, while they take part in the set
-  KeySet presumed_;    // by downing: taken for gone
+  KeySet unproven_;
+  KeySet presumed_;  // by downing: taken for gone
   Unheard unheard_;
 };
 
