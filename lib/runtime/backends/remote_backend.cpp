@@ -140,6 +140,11 @@ bool RemoteBackend::keeps_objects(const EntityShard& shard) {
   return worker != nullptr && worker->transfer && !worker->leaving && shard.kind.local == nullptr;
 }
 
+bool RemoteBackend::can_resume(const EntityShard& shard) {
+  const Worker* const worker = workers_.assigned(shard);
+  return worker != nullptr && worker->lifecycle && !worker->leaving && shard.kind.local == nullptr;
+}
+
 bool RemoteBackend::prepare_host(EntityShard& shard, bool large) {
   const Worker* const worker = workers_.assign_loader(shard, large);
   return !large || worker == nullptr || worker->transfer;

@@ -60,6 +60,7 @@ class RemoteBackend final : public Backend {
   bool host_leaves(const EntityShard& shard) override;
   bool may_start_unread(const EntityShard& shard, Time sent_until) override;
   bool keeps_objects(const EntityShard& shard) override;
+  bool can_resume(const EntityShard& shard) override;
   bool prepare_host(EntityShard& shard, bool large) override;
   void detach(EntityShard& shard, Ending ending) override;
 

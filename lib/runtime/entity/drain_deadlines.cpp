@@ -74,8 +74,7 @@ Time DrainDeadlines::due(const EntityShard& shard) const {
 // Under a steady load of slow handlers there is always one, so each new one doubles the limit.
 std::string DrainDeadlines::why_put_off(EntityShard& shard) const {
   MovePatience& patience = shard.patience;
-  if (!patience.applies || forced_from_ != kNever || !shard.backend->keeps_objects(shard))
-    return {};
+  if (!patience.applies || forced_from_ != kNever || !shard.backend->can_resume(shard)) return {};
   const Turn* const turn = oldest_handler(shard);
   patience.limit = std::clamp(patience.limit, long_handler(), context_.config.handoff_timeout);
   if (turn == nullptr || context_.now - turn->since < patience.limit) return {};
@@ -97,7 +96,7 @@ bool DrainDeadlines::spares_handlers(EntityShard& shard) const {
   if (forced_from_ != kNever) return patient_until_ != kNever && context_.now < patient_until_;
   if (shard.backend->host_leaves(shard)) return true;
   const bool can_go_back =
-      shard.backend->keeps_objects(shard) || (shard.progress.optional && !shard.local());
+      shard.backend->can_resume(shard) || (shard.progress.optional && !shard.local());
   if (shard.mode != EntityShard::Mode::moving || !can_go_back ||
       (shard.local() && !shard.patience.applies))
     return false;

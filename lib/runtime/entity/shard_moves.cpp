@@ -134,7 +134,8 @@ void ShardMoves::release_dormant(EntityShard& shard) {
 // Serves with the objects that it has, unless it has to change its host first.
 void ShardMoves::resume(EntityShard& shard) {
   std::erase(draining_, &shard);
-  if (shard.backend->keeps_objects(shard)) return serve_again(shard);
+  if (shard.sealed ? shard.backend->keeps_objects(shard) : shard.backend->can_resume(shard))
+    return serve_again(shard);
   if (shard.mode == Mode::arriving) parts_.deadlines.begin(shard);
   shard.mode = Mode::rehosting;
   shard.sealed = false;

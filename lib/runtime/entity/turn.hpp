@@ -243,6 +243,8 @@ class Backend {
   virtual bool may_start_unread(const EntityShard& /*shard*/, Time /*sent_until*/) { return false; }
   // Whether the shard's host can keep dormant objects, and will go on hosting it.
   virtual bool keeps_objects(const EntityShard& shard) = 0;
+  // Whether its host can serve again after half a drain, from kept objects or saved states.
+  virtual bool can_resume(const EntityShard& shard) { return keeps_objects(shard); }
   // Picks a host to load the states of an arriving shard, if there is one. `large`: a state exceeds
   // a payload. False: its hosts cannot take that.
   virtual bool prepare_host(EntityShard& /*shard*/, bool /*large*/) { return true; }
