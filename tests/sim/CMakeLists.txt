@@ -140,6 +140,15 @@ shardbus_seeds(repeat_of_a_failing_tell --enqueue --versions --seed 1049942472 -
 # In this one a repeat is cancelled just after the deadline of the first attempt.
 shardbus_seeds(cancel_after_a_deadline --enqueue --versions --seed 262374705333 --seeds 1)
 
+# In this one an operator downs a healthy node through a coordinator that is cut off.
+shardbus_seeds(down_in_a_minority --overload --seed 215959565143 --seeds 1)
+
+# In this one a shard moves while a handler in a worker of 0.1.0 waits behind a backlog.
+shardbus_seeds(move_from_an_old_worker --splits --seed 212011365948 --seeds 1)
+
+# In this one a worker skips a tick, and the timer ends before the tick's next turn.
+shardbus_seeds(skipped_tick --overload --seed 756149918627 --seeds 1)
+
 # In this one a worker stops with a backlog, and its node owns all shards of that type.
 shardbus_seeds(backlog_of_the_only_shard --versions --overload --seed 421827111519 --seeds 1)
 

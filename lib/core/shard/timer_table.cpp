@@ -84,17 +84,37 @@ void TimerTable::postpone(std::uint64_t serial, Time due) {
 }
 
 void TimerTable::consume(std::uint64_t serial, Time now) {
-  auto node = order_.extract({kNever, serial});
-  if (node.empty()) return;
-  Entry& entry = node.mapped()->second;
-  if (entry.timer.period == Duration::zero()) {
-    erase(node.mapped());
+  dispatch(serial, now);
+  finish(serial);
+}
+
+void TimerTable::dispatch(std::uint64_t serial, Time now) {
+  const auto fired = order_.find({kNever, serial});
+  if (fired == order_.end()) return;
+  const Entry& entry = fired->second->second;
+  const Duration period = entry.timer.period;
+  if (period == Duration::zero()) return;
+  postpone(serial, entry.due + period > now ? entry.due + period : now + period);
+}
+
+void TimerTable::finish(std::uint64_t serial) {
+  const auto fired = order_.find({kNever, serial});
+  if (fired != order_.end() && fired->second->second.timer.period == Duration::zero())
+    erase(fired->second);
+}
+
+void TimerTable::put_back(std::uint64_t shard, std::string_view entity, std::uint64_t serial) {
+  if (is_fired(serial)) return;
+  auto at = timers_.lower_bound(std::tuple(shard, entity, std::string_view()));
+  for (; at != timers_.end() && std::get<0>(at->first) == shard && std::get<1>(at->first) == entity;
+       ++at) {
+    Entry& entry = at->second;
+    if (entry.serial != serial) continue;
+    order_.erase({entry.due, serial});
+    entry.due -= entry.timer.period;
+    order_[{kNever, serial}] = at;
     return;
   }
-  entry.due += entry.timer.period;
-  if (entry.due <= now) entry.due = now + entry.timer.period;
-  node.key().first = entry.due;
-  order_.insert(std::move(node));
 }
 
 }  // namespace shardbus::core

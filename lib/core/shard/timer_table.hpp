@@ -42,8 +42,14 @@ class TimerTable {
   [[nodiscard]] bool is_fired(std::uint64_t serial) const;
   // Arms a fired timer again, whose tick was not queued.
   void postpone(std::uint64_t serial, Time due);
-  // The tick's handler starts: ends a one-shot timer and rearms a periodic one.
+  // The tick is used up: ends a one-shot timer and rearms a periodic one.
   void consume(std::uint64_t serial, Time now);
+  // The tick goes to a host, which may still skip it. That rearms a periodic timer, and leaves a
+  // one-shot timer fired. Either `finish` or `put_back` must follow.
+  void dispatch(std::uint64_t serial, Time now);
+  void finish(std::uint64_t serial);
+  // The timer is fired again, unless it has ended meanwhile.
+  void put_back(std::uint64_t shard, std::string_view entity, std::uint64_t serial);
 
   [[nodiscard]] Time next_deadline() const {
     return order_.empty() ? kNever : order_.begin()->first.first;

@@ -407,7 +407,7 @@ bool Scheduler::take(Work& work, Letter& letter, Letters& into) {
     table_.recycle(std::move(taken));
     return false;
   }
-  if (tick != 0) activations_.timers().consume(tick, context_.app_recent());
+  if (tick != 0) activations_.timers().dispatch(tick, context_.app_recent());
   into.push(std::move(taken));
   return true;
 }

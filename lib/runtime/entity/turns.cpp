@@ -147,6 +147,7 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
     const std::string_view failure = error.empty() ? "the handler failed" : error;
     while (!turn.letters.empty()) {
       std::unique_ptr<Letter> letter = turn.letters.pop();
+      finish_tick(*letter);
       if (!shard.untracked) parts_.tracer.end(*letter, turn.began, failed ? failure : "");
       if (letter->traits.outbox && letter->call) end_outbox_call(shard, letter->call);
       parts_.table.recycle(std::move(letter));
@@ -263,7 +264,8 @@ void Turns::did_not_run(Work& work, Turn& turn, TurnOutcome outcome, std::string
   for (Letter& letter : turn.letters) {
     if (const CallPtr call = std::move(letter.call)) parts_.calls.withdraw(*call);
     letter.progress.operation_slot = 0;
-    letter.progress.tick = 0;  // its timer is consumed, so it is an ordinary message now
+    if (letter.progress.tick != 0)
+      parts_.activations.timers().put_back(shard.key(), work.cell->id(), letter.progress.tick);
   }
   const std::string text = inactive ? activation_failed(work, turn, error) : std::string();
   while (!turn.letters.empty()) {
@@ -340,6 +342,7 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
     if (turn->durable) parts_.outputs.fail_unsaved(turn->durable->late_replies);
     for (Letter& letter : turn->letters) {  // its handler may still read them
       EntityTable::uncount(letter);
+      finish_tick(letter);
       parts_.tracer.end(letter, turn->started() ? turn->since : kNever, why);
       const ReplyAddress caller = letter.reply_address(context_.self());
       const CallPtr call = std::move(letter.call);
@@ -356,9 +359,17 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
   }
 }
 
+void Turns::finish_tick(const Letter& letter) {
+  if (letter.progress.tick != 0) parts_.activations.timers().finish(letter.progress.tick);
+}
+
+void Turns::drop_tick(const Letter& letter) {
+  if (letter.progress.tick != 0)
+    parts_.activations.timers().consume(letter.progress.tick, context_.app_now());
+}
+
 void Turns::refuse(std::unique_ptr<Letter> letter, const ReplyView& error) {
-  if (letter->progress.tick != 0)
-    parts_.activations.timers().consume(letter->progress.tick, context_.app_now());
+  drop_tick(*letter);
   letter->kind->totals.refusals.add(error.error);
   if (letter->trace != nullptr) parts_.tracer.end(*letter, kNever, error.status().message());
   parts_.calls.answer(letter->reply_address(context_.self()), error);
@@ -375,6 +386,7 @@ void Turns::refuse_queued(Work& work, Which which, Errc code, std::string_view t
 
 // The caller's own node reports the timeout.
 void Turns::drop_expired(std::unique_ptr<Letter> letter) {
+  drop_tick(*letter);
   context_.count(Count::expired_unstarted);
   parts_.calls.on_expired(letter->caller());
   letter->kind->totals.refusals.add(Errc::expired);
@@ -386,6 +398,7 @@ void Turns::drop_expired(std::unique_ptr<Letter> letter) {
 void Turns::answer_control(EntityShard& shard, std::unique_ptr<Letter> letter, bool changed) {
   const ReplyAddress caller = letter->reply_address(context_.self());
   const OutputSource source = OutputSource::of(letter->message().id);
+  finish_tick(*letter);
   parts_.tracer.end(*letter, Time{}, {});
   parts_.table.recycle(std::move(letter));
   if (!caller.valid()) return;

@@ -51,6 +51,9 @@ class Turns {
  private:
   void close(Work& work, Turn& turn);
   void refuse_copies(Work& work, const Letter& suspect, WorkerTag lost);
+  // For a letter that may be a timer's tick: the first after its turn, the second without one.
+  void finish_tick(const Letter& letter);
+  void drop_tick(const Letter& letter);
   void end_sharers(Turn& turn);
   void end_outbox_call(const EntityShard& shard, const CallPtr& call);
   void measure(Work& work, Turn& turn);

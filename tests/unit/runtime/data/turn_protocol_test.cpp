@@ -115,6 +115,65 @@ TEST_F(TurnProtocolTest, TicksNeitherKeepAnEntityActiveNorReviveIt) {
   EXPECT_EQ(turns(), Names{});
 }
 
+TEST_F(TurnProtocolTest, ASkippedTickRunsOnceUnlessItsTimerHasEnded) {
+  attach({});
+  tell("start");
+  run("start");
+  const auto skip = [this](const char* tick) {
+    run(tick, TurnOutcome::skipped);
+    run("deactivate");
+    run("activate");
+  };
+  set_timer("later", 24h);
+  for (const Duration period : {Duration(), Duration(1h)}) {
+    set_timer("kept", 10ms, period);
+    wait(20ms);
+    skip("kept");
+    run("kept");
+    set_timer("ended", 10ms, period);
+    wait(20ms);
+    send(wire::EffectRequest{activation_, {Effect::Kind::cancel_timer, {"ended"}}});
+    skip("ended");
+    wait(1s);
+    ASSERT_EQ(turns(), Names{});
+  }
+  wait(1h);
+  run("kept");
+}
+
+TEST_F(TurnProtocolTest, ATickThatHasRunDoesNotComeAgainAfterAMove) {
+  attach({});
+  tell("start");
+  run("start");
+  set_timer("once", 10ms);
+  wait(20ms);
+  run("once");
+  pass(node_, [&] { node_.plane->cluster().send_workers_away({"job"}); });
+  run("deactivate");
+  attach({});
+  wait(1s);
+  EXPECT_EQ(turns(), Names{});
+}
+
+TEST_F(TurnProtocolTest, AMoveSparesTheHandlerOfAWorkerWithoutTheTransferFeature) {
+  attach({});
+  Outcome outcome;
+  pass(node_, [&] { node_.ask({"job", "{a}", "long", {}}, 1h, outcome); });
+  EXPECT_EQ(turns(), Names{"long"});
+  const wire::Correlation caller = caller_;
+  pass(node_, [&] {
+    node_.plane->cluster().on_region_command(
+        key_of(9),
+        BeginHandoff{{"job", shard_of("{a}", kShards)}, TestNode::generation(2), key_of(2)});
+  });
+  for (int second = 0; second < 60; ++second) wait(1s);
+  ASSERT_EQ(outcome.times, 0);
+  tell("neighbour", "{a}2");
+  EXPECT_EQ(turns(), Names{"neighbour"});
+  send(wire::Reply{caller, 0, {}, "done"});
+  EXPECT_EQ(outcome.payload, "done");
+}
+
 TEST_F(TurnProtocolTest, ARepeatIsAnsweredWithoutActivatingTheEntity) {
   attach(separate());
   Outcome outcome;
