@@ -92,6 +92,8 @@ Headers parse_headers(std::string_view raw) noexcept {
       out.timeline = {value.uint(), value.uint()};
     } else if (key == "$redeliver") {
       out.redeliver = value.bytes(kOperationBytesMax);
+    } else if (key == "$tell") {
+      out.was_tell = true;
     } else if (key == "$interrupted") {
       out.interrupted = value.bytes(kHeadersBytesMax);
     } else if (key == "$json") {

@@ -43,6 +43,7 @@ struct Headers {
   bool read = false;                                 // it may run only if its method is read-only
   // Set for a dead letter that is sent again: another operation id that it may have run under.
   std::optional<std::string_view> redeliver;
+  bool was_tell = false;         // that letter was a plain tell
   std::string_view interrupted;  // DURABLE.md
   std::string_view unset;        // raw map; this and the next: RELEASES.md
   bool json = false;

@@ -33,10 +33,12 @@ std::string redelivery_headers(const StoredLetter& letter, const std::string& op
           "the headers of letter " + std::to_string(letter.number) + " are no map; remove it"});
   std::string own = derived_operation(letter);
   bool needs_caller = !letter.sender_type.starts_with('$');  // a queue is no caller
+  bool was_tell = letter.sender_type == "$undelivered";
   for (const msgpack::object_kv& entry : stored->via.map) {
     const std::string_view key = header_text(entry.key);
     if (key == "op" && !header_text(entry.val).empty()) own = header_text(entry.val);
     if (key == "$reminder" || key == "$from" || key == "$interrupted") needs_caller = false;
+    if (key == "$interrupted") was_tell = true;
     // The last three describe the way that it took before.
     if (key == "op" || key == "$reminder" || key == "$tries" || key == "$interrupted") continue;
     const std::size_t size = entries.size() + key.size() + shardbus::pack(entry.val).size();
@@ -44,6 +46,7 @@ std::string redelivery_headers(const StoredLetter& letter, const std::string& op
   }
   add("op", as_bin(operation.empty() ? own : operation));
   if (operation.empty()) add("$redeliver", derived_operation(letter));
+  if (was_tell) add("$tell", true);
   if (needs_caller) add("$from", std::pair(letter.sender_type, as_bin(letter.sender_id)));
   add("$outbox", true);
   add("$undeclared", "");  // A method that is still missing is reported, not waited for.

@@ -17,6 +17,18 @@ bool has_failed(const CallHistory::Earlier& earlier) {
          code != Errc::reply_evicted;
 }
 
+wire::Message as_tell(wire::Message message) {
+  message.kind = wire::Kind::tell;
+  return message;
+}
+
+// A dead letter is always redelivered as an ask, but its sender may repeat it as a tell.
+bool is_same_call(const Calls::Request& request, std::uint64_t fingerprint) {
+  return has_fingerprint(request.message, fingerprint) ||
+         (request.from_outbox && wire::parse_headers(request.message.headers).redeliver &&
+          has_fingerprint(as_tell(request.message), fingerprint));
+}
+
 // The call whose answer this one gets instead of running. A dead letter is sent again in order to
 // replace its failure, so only an attempt that has succeeded or is still running counts for it.
 std::optional<CallHistory::Earlier> earlier_call(const Calls::Request& request,
@@ -28,8 +40,7 @@ std::optional<CallHistory::Earlier> earlier_call(const Calls::Request& request,
   for (const std::string_view operation : {*headers.redeliver, *headers.operation}) {
     if (operation.empty()) continue;
     auto earlier = find(operation);
-    if (earlier &&
-        !(has_failed(*earlier) && has_fingerprint(request.message, earlier->fingerprint)))
+    if (earlier && !(has_failed(*earlier) && is_same_call(request, earlier->fingerprint)))
       return earlier;
   }
   return std::nullopt;
@@ -80,7 +91,9 @@ CallPtr Calls::begin(const Request& request) {
     // The first attempt may still arrive, and it searches only the ids that are kept as usual.
     const bool overtook = headers.repeat && wire::is_slot_id(call->operation);
     call->keep_ms = request.from_outbox || overtook ? 0 : headers.keep_ms;
-    call->fingerprint = fingerprint_of(request.message, context_.fingerprints);
+    call->fingerprint = headers.redeliver && headers.was_tell
+                            ? fingerprint_of(as_tell(request.message), context_.fingerprints)
+                            : fingerprint_of(request.message, context_.fingerprints);
     call->history = history->weak_from_this();
   }
   call->stage = request.durable ? Call::Stage::uncommitted : Call::Stage::direct;
@@ -97,8 +110,7 @@ CallPtr Calls::begin(const Request& request) {
 void Calls::repeat(const Request& request, std::string_view operation, CallHistory::Earlier first) {
   constexpr std::size_t kRepeatsMax = 1024;
   const ReplyAddress& caller = request.caller.address;
-  if (!has_fingerprint(request.message,
-                       first.open != nullptr ? first.open->fingerprint : first.fingerprint)) {
+  if (!is_same_call(request, first.open != nullptr ? first.open->fingerprint : first.fingerprint)) {
     const std::string text =
         "operation \"" + std::string(callers_operation(request.message, operation)) +
         "\" was used with another method, payload or kind of call; give each operation its own id";
