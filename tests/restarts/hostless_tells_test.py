@@ -145,6 +145,56 @@ def test_those_in_mailboxes_are_kept_in_order(names):
         assert_redelivered(server.url, site.sent)
 
 
+@pytest.mark.parametrize("names", ["a", "ab"])
+def test_interrupted_tells_stay_ahead_of_the_later_ones(names):
+    started, ended = threading.Event(), threading.Event()
+
+    @shardbus.define("diary", shards=4)
+    class Stuck(Diary):
+        state: Lines
+
+        def write(self, sender: str, number: int):
+            started.set()
+            ended.wait(PATIENCE)
+
+    with Postgres() as server:
+        with Site(server.url, deadline=8) as site:
+            a, *_ = site.start(*names)
+            worker = site.worker(a, [Stuck])
+            site.callback(ended.set)
+            site.wait(types=["diary"])
+            site.send(a)
+            assert started.wait(PATIENCE)
+            worker.stop(0.1)
+            site.send(a)
+            assert site.stop_all()[0] == 6
+        assert_redelivered(server.url, site.sent)
+
+
+@pytest.mark.parametrize("sender_is_first", [True, False])
+def test_a_letter_and_its_senders_repeat_are_one_operation(url, sender_is_first):
+    def tell(node):
+        node.client.entity("diary", "d").tell("write", {"sender": "s", "number": 0}, operation="x")
+        node.client.flush(PATIENCE)
+
+    def redeliver(node):
+        assert node.ctl_json("dead-letters", "--type", "diary", "--redeliver-all")["failed"] == 0
+
+    with Site(url) as site:
+        (a,) = site.start("a")
+        site.host_briefly(a)
+        tell(a)
+        assert site.stop_all() == [6]
+    with Site(url) as site:
+        (a,) = site.start("a")
+        site.worker(a, [Diary])
+        site.wait(types=["diary"])
+        for send in (tell, redeliver) if sender_is_first else (redeliver, tell):
+            send(a)
+            assert a.ask("diary", "d", "counts") == {"s": 1}
+        assert (a.counter("operations_repeated"), a.counter("tells_dropped")) == (1, 0)
+
+
 def test_so_are_those_of_a_last_hook(url):
     @shardbus.host("session", shards=1)
     class Session:

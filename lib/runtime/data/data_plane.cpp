@@ -1,6 +1,7 @@
 #include "runtime/data/data_plane.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "base/raised.hpp"
@@ -98,13 +99,13 @@ void DataPlane::run(std::size_t& budget) {
     if (budget == 0 || !has_work()) return;
     parts_.front.withdrawals().flush();
     parts_.asks.run_deferred(budget);
+    if (parts_.entities.calls.interrupted().any()) send_interrupted_tells();
     parts_.entities.scheduler.run(budget);
     if (parts_.watched.has_work() || parts_.watchers.has_work()) [[unlikely]] {
       parts_.watched.step();
       parts_.watchers.step();
       if (budget > 0) --budget;
     }
-    if (parts_.entities.calls.interrupted().any()) send_interrupted_tells();
     for (const CallCycles::Tell& probe : std::exchange(parts_.entities.cycles.outbox(), {})) {
       // A probe takes no room in a mailbox, and may be what lets a full one go on.
       const Raised accepted(parts_.context.accepted);
@@ -114,8 +115,14 @@ void DataPlane::run(std::size_t& budget) {
 }
 
 [[gnu::cold]] void DataPlane::send_interrupted_tells() {
-  for (const store::OutboxMessage& notice : parts_.entities.calls.interrupted().take())
-    (void)take_tell(view_of(notice));
+  const std::vector<store::OutboxMessage> notices = parts_.entities.calls.interrupted().take();
+  std::deque<Outgoing> to_route;
+  // Backwards, each finds its place at the front of its mailbox.
+  for (auto at = notices.rbegin(); at != notices.rend(); ++at) {
+    if (parts_.abandoned || !parts_.regions.put_back(view_of(*at), at->sequence))
+      to_route.push_front(view_of(*at));
+  }
+  for (const Outgoing& notice : to_route) (void)take_tell(notice);
 }
 
 void DataPlane::tick() {

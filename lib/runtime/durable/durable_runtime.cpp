@@ -320,6 +320,7 @@ void DurableRuntime::store_dead_letter(Work& work, store::OutboxMessage notice) 
       LogLevel::warn, "delivery.dead_letter",
       describe(*work.shard, *work.cell) + " method=" + notice.method + " error=" + *why);
   Record& record = record_of(work);
+  notice.sequence = 0;  // it was in no outbox
   notice.created_ms = link_.store_time(context_.app_now());
   store::EntityWrite& write = table_.write(record, bytes_of(notice));
   write.dead_letters.push_back({std::move(notice), Errc::unknown_outcome, *why});

@@ -177,6 +177,19 @@ void Admission::post(EntityShard& shard, const Outgoing& message, std::uint64_t 
   queue(shard, shard.cell(message.id), std::move(letter), traits_of(shard.kind, tell));
 }
 
+void Admission::put_back(EntityShard& shard, const Outgoing& message, std::uint64_t sequence) {
+  const wire::Message tell = wire::message_of(message, wire::Kind::tell);
+  std::unique_ptr<Letter> letter = table_.make_letter(shard, context_.self().value, tell, kNever);
+  letter->sequence = sequence;
+  letter->traits = traits_of(shard.kind, tell);
+  if (letter->traits.traced) tracer_.begin(shard, *letter);
+  Work& work = table_.work(shard, shard.cell(message.id));
+  EntityTable::note(work, *letter);
+  work.mailbox.put_back(std::move(letter));
+  table_.schedule(work);
+  table_.sweep_by(context_.now);
+}
+
 Pressure Admission::pressure(const EntityShard& shard, std::string_view id) const {
   if (shard.backlog == nullptr) return Pressure::none;
   const Backlog& backlog = *shard.backlog;

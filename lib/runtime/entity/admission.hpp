@@ -39,6 +39,8 @@ class Admission {
   void deliver_moved(EntityShard& shard, const core::Parked& parked);
   // Queues a tell of the runtime itself; `tick` is its timer's serial, or 0.
   void post(EntityShard& shard, const Outgoing& message, std::uint64_t tick);
+  // Likewise, but in the place that the letter with this sequence number had.
+  void put_back(EntityShard& shard, const Outgoing& message, std::uint64_t sequence);
 
   // Whether it may be accepted. A tell that comes to `deliver` has been, whatever this says.
   [[nodiscard]] bool has_room(const EntityShard& shard, const wire::Message& message) const {

@@ -31,7 +31,10 @@ bool Letter::is_durable_tell() const {
 
 store::OutboxMessage Letter::copy() const {
   const wire::Message& own = message();
-  return owned_message({kind->info->name, own.id, own.method, own.payload, own.headers});
+  store::OutboxMessage copied =
+      owned_message({kind->info->name, own.id, own.method, own.payload, own.headers});
+  copied.sequence = sequence;  // so that a notice about it can take its place in the mailbox
+  return copied;
 }
 
 LetterTraits traits_of(const EntityKind& kind, const std::vector<MethodOptions>& methods,

@@ -364,6 +364,17 @@ void Regions::rescue_tells(EntityShard& shard, bool fenced) {
   held_.put_back(own);
 }
 
+bool Regions::put_back(const Outgoing& tell, std::uint64_t sequence) {
+  Type* const type = shards_.find_type(tell.type);
+  const auto id = type == nullptr ? std::nullopt : type->info->find_shard(tell.id);
+  if (!id) return false;
+  const Shard& shard = type->shards[id->value];
+  if (!shard.region.owns() || shard.entities == nullptr || shard.entities->backend == nullptr)
+    return false;
+  entities_.admission.put_back(*shard.entities, tell, sequence);
+  return true;
+}
+
 void Regions::deliver_parked(Type& type, ShardId id, const core::Parked& parked) {
   if (type.info->map().version > 0 &&
       !belongs(type, id, wire::own_envelope(parked.envelope).message.id))

@@ -50,6 +50,8 @@ class Regions {
   // A message of this node for a region that serves. It bears no generation, which would make the
   // region refuse the node's earlier messages that are still on their way.
   void deliver_unordered(Type& type, ShardId id, const wire::Message& message, Time deadline);
+  // As Admission::put_back. False: this node no longer has the entity's mailbox.
+  bool put_back(const Outgoing& tell, std::uint64_t sequence);
   // Whether the entities could queue a message that arrived now.
   [[nodiscard]] bool has_room(const Shard& shard, const wire::Message& message) const {
     return shard.entities == nullptr || !shard.region.owns() || shard.region.stopping() ||
