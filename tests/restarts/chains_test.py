@@ -191,7 +191,10 @@ def test_an_endless_chain_is_cut_by_the_deadline_and_counted():
         assert site.workers[0].stop(8).unhandled_tells == 1
 
 
-def test_workers_that_run_out_of_time_together_count_all_that_they_leave():
+# Only some runs move a shard at the last moment.
+@pytest.mark.parametrize(
+    "run", [0, *(pytest.param(run, marks=pytest.mark.full) for run in range(1, 24))])
+def test_workers_that_run_out_of_time_together_count_all_that_they_leave(run):
     with Court() as site, ThreadPoolExecutor() as pool:
         site.bring_up(LAYOUTS["shared"])
         site.pause = 0.1

@@ -151,6 +151,7 @@ bool RemoteBackend::prepare_host(EntityShard& shard, bool large) {
 }
 
 void RemoteBackend::detach(EntityShard& shard, Ending ending) {
+  if (shard.mode == EntityShard::Mode::moving) workers_.note_departure(shard);
   const Worker* const worker = workers_.assigned(shard);
   if (worker == nullptr) return;
   if (!worker->lifecycle) return by_shard_.detach(*worker, shard, ending);

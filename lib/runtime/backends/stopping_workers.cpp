@@ -145,6 +145,7 @@ bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
 }
 
 void StoppingWorkers::serve(Worker& worker, Stop& stop) {
+  worker.departed.clear();  // while it serves, a shard that finds no other host comes back
   if (context_.now >= stop.deactivates_idle_at) {
     stop.deactivates_idle_at = kNever;
     deactivate_idle(worker);
@@ -161,6 +162,7 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   if (!worker.stops) {  // it has offered its types again
     worker.finishing = worker.awaited = false;
     worker.last_of.clear();
+    worker.departed.clear();
     for (const auto& [key, shard] : worker.shards) entities_.reschedule(*shard);
     return false;
   }
@@ -184,6 +186,7 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   worker.cut_backlog = is_last || !has_time || backlog.accepted;
   worker.awaited = has_time && (is_last ? !stop.detector->finished()
                                         : worker.activations > 0 || (may_move && backlog.accepted));
+  if (has_time && !worker.awaited) worker.departed.clear();  // the whole cluster has finished
   // No shard moves while this node still announces its type.
   const auto blocks_move = [&](std::uint32_t index) {
     const TypeInfo& type = catalog_.at(index);

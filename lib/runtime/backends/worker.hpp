@@ -79,6 +79,11 @@ struct Worker {
   bool finishing = false;     // it stops, but is still a host; see StoppingWorkers
   bool awaited = false;       // it may be needed again, so it gets no GOODBYE yet
   bool cut_backlog = false;   // its GOODBYE counts the tells that are left
+  struct Remains {
+    std::uint32_t type = 0;
+    std::uint64_t tells = 0, states = 0;
+  };
+  std::map<std::uint64_t, Remains> departed;  // by key: shards that left while it was a last host
   bool has_deadline = false;  // for its stop; otherwise handoff_timeout limits its handlers
   bool spare = false;         // it is being emptied, to be sent to another node
   std::size_t activations = 0;

@@ -12,6 +12,15 @@ bool may_move_more(const Worker& worker) {
   return !worker.unmoved.empty() && worker.activations < worker.unmoved.size() + kMovesAtOnce;
 }
 
+Worker::Remains remains_in(const EntityShard& shard) {
+  Worker::Remains remains{shard.kind.info->index};
+  if (shard.kind.durable == nullptr) remains.tells = queued_tells(shard);
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work != nullptr && cell->work->state.saved()) ++remains.states;
+  }
+  return remains;
+}
+
 }  // namespace
 
 std::string WorkerDirectory::objection(const HostedType& offered,
@@ -277,20 +286,31 @@ void WorkerDirectory::move_when_idle(const WorkerActivation& activation) {
   entities_.table.schedule(work);
 }
 
+// Its next host is stopping too, and may have had its GOODBYE by the time that it arrives.
+void WorkerDirectory::note_departure(const EntityShard& shard) {
+  for (auto& [session, worker] : workers_) {
+    if (worker.last_of.contains(shard.kind.info->index))
+      worker.departed[shard.key()] = remains_in(shard);
+  }
+}
+
 // A successor that attaches at once may still get them, but the worker cannot wait to learn that.
 wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
   wire::StopLosses losses;
   if (!worker.takes_losses) return losses;
+  const auto lacks_host = [&](const TypeInfo& type) {
+    return worker.profiles.contains(type.index) && !type.local && hosts_[type.index].empty() &&
+           (!catalog_.hosted_elsewhere(type.name) || worker.last_of.contains(type.index));
+  };
+  std::map<std::uint64_t, Worker::Remains> by_shard = worker.departed;
   for (const EntityShard* const shard : entities_.table.shards()) {
-    const TypeInfo& type = *shard->kind.info;
-    if (!worker.profiles.contains(type.index) || type.local || !hosts_[type.index].empty() ||
-        (catalog_.hosted_elsewhere(type.name) && !worker.last_of.contains(type.index)))
-      continue;
-    if (worker.cut_backlog && shard->kind.durable == nullptr) losses.tells += queued_tells(*shard);
-    if (node_leaves_) continue;
-    for (const Cell::Owner& cell : shard->cells) {
-      if (cell->work != nullptr && cell->work->state.saved()) ++losses.states[type.name];
-    }
+    if (lacks_host(*shard->kind.info)) by_shard.try_emplace(shard->key(), remains_in(*shard));
+  }
+  for (const auto& [key, remains] : by_shard) {
+    const TypeInfo& type = catalog_.at(remains.type);
+    if (!lacks_host(type)) continue;
+    if (worker.cut_backlog) losses.tells += remains.tells;
+    if (!node_leaves_ && remains.states > 0) losses.states[type.name] += remains.states;
   }
   return losses;
 }

@@ -56,6 +56,8 @@ class WorkerDirectory {
   // must have the lifecycle feature.
   void reassign(EntityShard& shard, Worker& to);
   void unassign(EntityShard& shard);
+  // For a drained shard that is about to move to another node.
+  void note_departure(const EntityShard& shard);
 
   [[nodiscard]] std::uint32_t time_left_ms(const Letter& letter) const;
   // Fails the asks that the worker has of a shard that stopped waiting for it, and logs that.
