@@ -1,6 +1,7 @@
 """Operators' moves: plan, apply, move, cordon, drain, rebalance, history on three real nodes."""
 
 import concurrent.futures
+import json
 import signal
 
 import pytest
@@ -81,20 +82,28 @@ def test_what_cannot_be_done_is_refused_in_words(cluster, words, status, text):
     assert text in done.stderr
 
 
+def try_to_apply_shown_plan(cluster):
+    """Gives None if the plan has changed meanwhile, as it does when a shard's cooldown ends."""
+    plan = cluster.ctl_json("plan")
+    if f"shardbusctl apply {plan['plan']}" not in cluster.ctl("plan").stdout:
+        return None
+    done = cluster.ctl("--json", "apply", plan["plan"])
+    assert done.returncode == 0 or "stale_plan" in done.stderr, done.stderr
+    return (plan, json.loads(done.stdout)) if done.returncode == 0 else None
+
+
 def test_a_plan_is_shown_and_applied_once(cluster):
     cluster.ctl_json("rebalance", "--suspend")
     assert cluster.ctl_json("rebalance") == {"suspended": True}
     for shard in range(12):
         cluster.ctl_json("move", f"counter:{shard}", "a")
     cluster.ctl_json("ask", "echo", "x", "hello", "1")
-    plan = cluster.ctl_json("plan")
+    before = cluster.owners()
+    plan, applied = wait_until(lambda: try_to_apply_shown_plan(cluster))
     assert {move["from"] for move in plan["moves"]} == {"a"}
     assert all(move["why"] == "balance" and move["entities"] is not None and
                move["bytes"] is not None and move["pause_ms"] > 0 for move in plan["moves"])
-    assert f"shardbusctl apply {plan['plan']}" in cluster.ctl("plan").stdout
-    before = cluster.owners()
-    assert cluster.ctl_json("apply", plan["plan"]) == {
-        "applied": plan["plan"], "moves": len(plan["moves"])}
+    assert applied == {"applied": plan["plan"], "moves": len(plan["moves"])}
     after = cluster.owners()
     assert max(map(after.count, "abc")) - min(map(after.count, "abc")) <= 1
     changed = {i for i, owner in enumerate(after) if owner != before[i]}
