@@ -6,6 +6,7 @@ import random
 import msgpack
 import pytest
 import zmq
+from daemons import environment
 from keyed import Keys
 from proxy import COMMAND, ZMTP_PING, frame, reset, unchanged
 from raw_peer import GREETING, RawPeer, closed_by_other, descriptors, resident, tcp, wait_until
@@ -227,7 +228,9 @@ def test_a_subscriber_with_zmtp_heartbeats_may_flood_and_reset(rig):
 
 def test_subscriptions_without_a_node_key_cost_nothing(rig, tmp_path):
     keys = Keys(tmp_path)
-    node = rig.node("a", *keys.options())
+    env = environment()  # The address sanitizer's quarantine alone would exceed the limit below.
+    env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0"
+    node = rig.node("a", *keys.options(), env=env)
     gossip, source = node.fields["gossip"], random.Random(39)
     topics = [source.randbytes(60) for _ in range(100_000)]
     before = resident(node.process.pid)
