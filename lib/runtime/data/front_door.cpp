@@ -30,6 +30,18 @@ DrainScope drain_scope_of(const wire::Hello& hello) {
   return hello.close && hello.addresses > 1 ? DrainScope::mobile_clients : DrainScope::clients;
 }
 
+bool is_repeated(const wire::Hello& hello, const FrontSession* session) {
+  return session != nullptr && !session->implicit && session->sender == hello.sender &&
+         session->role == hello.role;
+}
+
+bool offers_the_same(const wire::Hello& hello, const Worker& worker) {
+  const auto is_accepted = [&](const HostedType& type) {
+    return std::ranges::any_of(worker.offers, [&](const auto& one) { return one.second == type; });
+  };
+  return std::ranges::all_of(hello.types, is_accepted) && hello.behaviours == worker.behaviours;
+}
+
 // Any member may have a stored message that is blamed for the end of this worker's last session.
 void announce_worker(DataContext& context, Links& links, WorkerTag session) {
   if (session == WorkerTag{}) return;
@@ -341,6 +353,10 @@ wire::Reject FrontDoor::objection(std::uint32_t connection, const wire::Hello& h
   }
   if (hello.role != wire::Role::worker) return {};
   const bool node_leaves = remote_.workers().node_leaves();
+  // Checking large descriptions can take longer than a worker waits before it repeats its HELLO.
+  if (!node_leaves && is_repeated(hello, session) &&
+      offers_the_same(hello, *remote_.workers().find(session->number)))
+    return {};
   for (const HostedType& offered : hello.types) {
     std::string why =
         remote_.workers().objection(offered, hello.lifecycle ? &hello.behaviours : nullptr);
@@ -368,10 +384,7 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
     wire::encode(frame, rejection);
     return send_now(connection, delimited, frame);
   }
-  if (session != nullptr && !session->implicit && session->sender == hello.sender &&
-      session->role == hello.role) {
-    return welcome(*session);  // a repeated HELLO
-  }
+  if (is_repeated(hello, session)) return welcome(*session);
   if (session != nullptr) close(*session, false);  // another one begins
   session = &sessions_.open(connection, delimited);
   session->role = hello.role;
