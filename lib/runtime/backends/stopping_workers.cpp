@@ -145,7 +145,11 @@ bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
 }
 
 void StoppingWorkers::serve(Worker& worker, Stop& stop) {
-  worker.departed.clear();  // while it serves, a shard that finds no other host comes back
+  // A shard stays in its account until it is back, or has a worker elsewhere that accounts for it.
+  std::erase_if(worker.departed, [&](const auto& one) {
+    return worker.shards.contains(one.first) ||
+           !workers_.lacks_other_hosts(catalog_.at(one.second.type));
+  });
   if (context_.now >= stop.deactivates_idle_at) {
     stop.deactivates_idle_at = kNever;
     deactivate_idle(worker);
