@@ -86,13 +86,14 @@ void read_type_maps(Cursor& in, std::vector<TypeMap>& out) {
 }
 
 void write(Writer& out, const PartitionCommand& command) {
-  out.envelope(Kind::partition, 6);
+  out.envelope(Kind::partition, command.patient ? 7 : 6);
   out.uint(static_cast<std::uint64_t>(command.step));
   write_generation(out, command.ticket);
   write_type_map(out, command.type);
   write_shard_ids(out, command.shards);
   write_key(out, command.entry.owner);
   write_generation(out, command.entry.generation);
+  if (command.patient) out.boolean(true);
 }
 
 Errc read(const Envelope& in, PartitionCommand& out) {
@@ -104,6 +105,7 @@ Errc read(const Envelope& in, PartitionCommand& out) {
   read_shard_ids(from, out.type.shard_count, out.shards);
   out.entry.owner = read_key(from);
   out.entry.generation = read_generation(from);
+  out.patient = in.body_items > 6 && from.boolean();
   const bool pair = out.shards.size() == 2 && out.shards[0] != out.shards[1];
   if (from.ok() && out.step != Step::adopt && !pair) from.fail();
   return from.error();

@@ -37,8 +37,8 @@ class RepartitionerTest : public testing::Test, public ShardControl {
   }
   [[nodiscard]] bool busy(ShardId /*shard*/) const override { return false; }
   Generation fresh_generation() final { return {Term{1}, kOwner, ++counter_}; }
-  void hand_off(ShardId shard, NodeKey to, Cause /*cause*/, const std::string& /*actor*/) override {
-    entries_[shard] = {to, fresh_generation()};
+  void hand_off(const MapChange& change, Cause /*cause*/) override {
+    entries_[change.from] = {change.node, fresh_generation()};
   }
   void rehome(ShardId shard, const TableEntry& next, Cause /*cause*/,
               const std::string& /*actor*/) override {

@@ -148,7 +148,8 @@ struct PartitionCommand {
   Generation ticket;  // unique; the answer repeats it
   TypeMap type;       // the next map for `change`, else the current one
   std::vector<ShardId> shards;
-  TableEntry entry;  // of all `shards`; empty for `adopt`
+  TableEntry entry;      // of all `shards`; empty for `adopt`
+  bool patient = false;  // a long handler puts the change off, and is never abandoned
   friend bool operator==(const PartitionCommand&, const PartitionCommand&) = default;
 };
 using RegionCommand =

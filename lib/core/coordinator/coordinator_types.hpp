@@ -114,6 +114,7 @@ struct MapChange {
   std::string failure{};
   std::string actor{};
   Time started{};
+  bool automatic = false;  // the autopilot ordered it
 };
 
 // --- outputs ---
@@ -156,8 +157,9 @@ struct Op {
   Time resend_at{};
   Cause cause = Cause::placed;
   std::string actor;
-  Time advanced{};       // handoff: the last report of progress, if any
-  bool waiting = false;  // see RegionAnswer
+  Time advanced{};         // handoff: the last report of progress, if any
+  bool waiting = false;    // see RegionAnswer
+  bool automatic = false;  // a step of the autopilot's merge
 
   [[nodiscard]] bool counts_as_move() const { return kind == OpKind::handoff && !waiting; }
 };

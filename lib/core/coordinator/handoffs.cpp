@@ -177,8 +177,8 @@ void Handoffs::send_due(Time now, const ShardName& name, Shard& shard, std::vect
       case OpKind::handoff:
         // The next owner first: then it is usually ready when the stream comes.
         out.emplace_back(Command{op.to, PrepareHandoff{name, op.generation, op.from}});
-        out.emplace_back(
-            Command{op.from, BeginHandoff{name, op.generation, op.to, can_wait(op.cause)}});
+        out.emplace_back(Command{
+            op.from, BeginHandoff{name, op.generation, op.to, op.automatic || can_wait(op.cause)}});
         break;
       case OpKind::freeze:
         out.emplace_back(Command{op.to, FreezeShard{name, op.generation, op.prefer}});

@@ -21,9 +21,12 @@ class TypeShards final : public ShardControl {
     return one.op.kind != OpKind::none || one.held || members_.alive(one.former);
   }
   Generation fresh_generation() override { return tenure_.next_generation(); }
-  void hand_off(ShardId shard, NodeKey to, Cause cause, const std::string& actor) override {
-    const NodeKey from = entry(shard).owner;
-    handoffs_.start(now_, at(shard), OpKind::handoff, from, to, from, cause).actor = actor;
+  void hand_off(const MapChange& change, Cause cause) override {
+    const NodeKey from = entry(change.from).owner;
+    Op& op =
+        handoffs_.start(now_, at(change.from), OpKind::handoff, from, change.node, from, cause);
+    op.actor = change.actor;
+    op.automatic = change.automatic;
   }
   void rehome(ShardId shard, const TableEntry& next, Cause cause,
               const std::string& actor) override {
@@ -59,6 +62,7 @@ Ordered MapChanges::order_map(Time now, const Order& order) {
       {members_.peers(), members_.missing(), book_.table(), type.map, owner, next_owner, hosts});
   if (answer.change && !order.dry_run) {
     answer.change->ticket = tenure_.next_generation();
+    answer.change->automatic = order.automatic;
     if (order.automatic && !type.map.uses(answer.change->to)) cuts.back().automatic = true;
     type.map.begin(*answer.change, std::move(cuts));
   }

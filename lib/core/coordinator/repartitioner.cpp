@@ -140,8 +140,12 @@ Time Repartitioner::step(const Round& round) {
   }
   const auto in = [this](Phase phase) { return change_ && change_->phase == phase; };
   const auto command = [this](Step step, const PartitionMap& map) {
-    return PartitionCommand{
-        step, {}, {type_.type, type_.shard_count, map}, {change_->from, change_->to}, shared_};
+    return PartitionCommand{step,
+                            {},
+                            {type_.type, type_.shard_count, map},
+                            {change_->from, change_->to},
+                            shared_,
+                            change_->automatic};
   };
   if (in(Phase::gathering)) gather(round);
   if (in(Phase::preparing) && poll(round, step_, command(Step::prepare, type_.map))) {
@@ -203,7 +207,7 @@ void Repartitioner::gather(const Round& round) {
       return end(Phase::failed, "shard " + type_.type + ":" + std::to_string(change.from.value) +
                                     " could not be moved; `shardbusctl move` on it shows why");
     }
-    return shards.hand_off(change.from, change.node, cause(), change.actor);
+    return shards.hand_off(change, cause());
   }
   // An owner refuses a sender's older stamp, so ids of both shards must carry the same one.
   shared_ = {change.node, shards.fresh_generation()};

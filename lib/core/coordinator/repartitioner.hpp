@@ -24,7 +24,8 @@ class ShardControl {
   // It is being moved or placed, or its owner is uncertain.
   [[nodiscard]] virtual bool busy(ShardId shard) const = 0;
   virtual Generation fresh_generation() = 0;
-  virtual void hand_off(ShardId shard, NodeKey to, Cause cause, const std::string& actor) = 0;
+  // Moves its shard `from` to its node.
+  virtual void hand_off(const MapChange& change, Cause cause) = 0;
   // For a shard that has that owner already, or no ids.
   virtual void rehome(ShardId shard, const TableEntry& entry, Cause cause,
                       const std::string& actor) = 0;

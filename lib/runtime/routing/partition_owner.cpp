@@ -74,6 +74,11 @@ void PartitionOwner::stop_shards(Type& type, Change& change) {
     type.shards[id.value].repartitions = true;
     change.shards.push_back(&regions_.entities_of(type, id));
   }
+  for (EntityShard* const shard : change.shards) {
+    shard->patience.applies = change.command.patient;
+    if (std::string why = entities_.deadlines.why_put_off(*shard); !why.empty())
+      return refuse(type, std::move(why));
+  }
   // Stopping runs application code, which must find both shards closed.
   const Raised queue_only(context_.in_user_code);
   for (EntityShard* const shard : change.shards) {
@@ -196,6 +201,7 @@ PartitionOwner::Change PartitionOwner::take(Type& type) {
   for (EntityShard* const shard : change.shards) {
     type.shards[shard->id.value].repartitions = false;
     shard->progress.optional = false;
+    if (!shard->draining()) shard->patience.applies = false;
   }
   return change;
 }
