@@ -294,6 +294,22 @@ struct WaitArguments {
   std::vector<std::string> types;
 };
 
+// A type without a host keeps its owners for a moment, and for as long as tells wait with them.
+Json hosted_tables(Session& session) {
+  const auto report =
+      session.try_ask({kNodeType, "", "workers", kNilPayload}, session.globals().timeout);
+  // A node before 0.3.0 lacks the method, and its access rules do not know it either.
+  if (!report && report.error().code() != shardbus::Errc::no_such_method &&
+      report.error().code() != shardbus::Errc::not_authorised)
+    fail(report.error());
+  const Json unhosted = report ? report->at("unhosted") : Json::array();
+  Json tables = Json::array();
+  for (Json& table : session.ask_node("", "shards", {{"type", nullptr}})) {
+    if (std::ranges::count(unhosted, table.at("type")) == 0) tables.push_back(std::move(table));
+  }
+  return tables;
+}
+
 // Gives an empty text, and in `count` the members, once all that was asked for is true on each.
 std::string what_is_missing(Session& session, const WaitArguments& wanted, std::size_t& count) {
   const Json members = session.ask_node("", "members", nullptr);
@@ -317,7 +333,7 @@ std::string what_is_missing(Session& session, const WaitArguments& wanted, std::
     if (status.value("up", std::size_t{0}) != up.size())
       return name + " sees " + cell(status.value("up", Json())) + " members";
   }
-  const Json types = session.ask_node("", "shards", {{"type", nullptr}});
+  const Json types = hosted_tables(session);
   const auto unowned = [](const Json& shard) { return shard.at(1).is_null(); };
   for (const std::string& type : wanted.types) {
     const auto hosted = std::ranges::any_of(types, [&](const Json& one) {

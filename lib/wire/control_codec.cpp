@@ -149,7 +149,8 @@ void write(Writer& out, const RegionReport& m) {
     keys.add(row.generation.claimant);
     keys.add(row.other);
   }
-  out.envelope(Kind::report, m.maps.empty() ? 5 : 6);
+  const bool has_keeps = !m.keeps.empty(), has_maps = has_keeps || !m.maps.empty();
+  out.envelope(Kind::report, 5 + (has_maps ? 1 : 0) + (has_keeps ? 1 : 0));
   out.uint(m.term.value);
   write_key(out, m.claimant);
   write_key(out, m.node);
@@ -164,7 +165,10 @@ void write(Writer& out, const RegionReport& m) {
     out.array(static_cast<std::size_t>(end - starts[i]));
     for (ShardRow row = starts[i]; row != end; ++row) write_row(out, *row, keys);
   }
-  if (!m.maps.empty()) write_type_maps(out, m.maps);
+  if (has_maps) write_type_maps(out, m.maps);
+  if (!has_keeps) return;
+  out.array(m.keeps.size());
+  for (const std::string& type : m.keeps) out.str(type);
 }
 
 void read_report_type(Cursor& in, const KeyList& keys, std::vector<ReportedShard>& out) {
@@ -194,6 +198,8 @@ Errc read(const Envelope& in, RegionReport& out) {
   const std::uint32_t types = from.array(kTypesMax);
   for (std::uint32_t i = 0; i < types && from.ok(); ++i) read_report_type(from, keys, out.shards);
   if (in.body_items > 5) read_type_maps(from, out.maps);
+  if (in.body_items > 6)
+    read_list(from, kTypesMax, out.keeps, [&](std::string& type) { read_type(from, type); });
   return from.error();
 }
 

@@ -16,9 +16,10 @@ ShardName shard(const std::string& text) {
 }
 
 // view nodes=1,2:dead,3:unreachable,4:leaving,5:joining,6:idle,7:leaving:idle strict_homes=0|1
-//      hosts=cart/4,user/2/strict
+//      hosts=cart/4,user/2/strict   (8:close has that feature)
 // decide term= | stop | tick
 // report N cart:0=owner@2/1/3 cart:1=sending@2/1/4>3   (the state of each shard, type size 2)
+//        keeps=cart
 // answer owned|frozen|progress|refused cart:0 2/1/3 N
 // order cordon|drain|uncordon n2 | suspend | resume | move cart:0 n2 | pin cart:0 n2 | unpin cart:0
 // order apply PLAN by=NAME
@@ -88,6 +89,7 @@ class CoordinatorPlayer final : public Player {
       peer.reachable = !is("unreachable");
       peer.leaving = is("leaving");
       if (is("joining")) peer.state = MemberState::joining;
+      if (is("close")) peer.traits.features = {"close"};
       if (!is("idle")) peer.hosts = hosts;
       view.peers.push_back(peer);
     }
@@ -137,10 +139,11 @@ class CoordinatorPlayer final : public Player {
                                                                {"frozen", RegionState::frozen}};
     RegionReport report;
     report.node = node(command.words.at(0));
+    if (command.values.contains("keeps")) report.keeps = {command.values.at("keeps")};
     report.claimant = NodeKey{1};
     report.term = Term{std::stoull(command.value("term"))};
     for (const auto& [name, text] : command.values) {
-      if (name == "term") continue;
+      if (name == "term" || name == "keeps") continue;
       const auto at = text.find('@');
       const auto other = text.find('>');
       ReportedShard line;

@@ -112,6 +112,10 @@ static void add_partition_samples(Samples& samples, AllocationTable table) {
   delta.maps = {type};
   samples.add("table_delta: split", control(delta));
   samples.add("report: split", control(RegionReport{Term{3}, a, a, {}, {type}}));
+  samples.add("report: tells wait", control(RegionReport{Term{3}, a, a, {}, {}, {rows.name}}));
+  samples.add("partition: patient",
+              control(PartitionCommand{
+                  PartitionCommand::Step::change, ticket, type, {root, half}, entry, true}));
   samples.add("join: stored map", control(JoinRequest{"shop", node_b(), {}, {}, {type}}));
 }
 

@@ -200,6 +200,7 @@ struct RegionReport {
   NodeKey node;
   std::vector<ReportedShard> shards;  // every shard whose state is not `none`, ordered
   std::vector<TypeMap> maps{};        // of the types that have one
+  std::vector<std::string> keeps{};   // types whose queued tells need their shards to stay
   friend bool operator==(const RegionReport&, const RegionReport&) = default;
 };
 

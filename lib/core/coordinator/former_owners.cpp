@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/model/features.hpp"
+
 namespace shardbus::coordinator {
 
 // Nobody hosts the type: what its owners cannot run is owned by nobody, after a while. A living
@@ -35,11 +37,28 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
       tenure_.wake_at(end);
       continue;
     }
+    if (!has_consent({name, ShardId{i}}, shard.entry)) continue;
     tenure_.rare.hit(Mark::unhosted);
     wait_for_former(now, shard, shard.entry.owner);
     book_.set_entry(ShardName{name, ShardId{i}}, shard,
                     TableEntry{kNoNode, tenure_.next_generation()}, Cause::unhosted);
   }
+}
+
+// Without it, the owner is asked for a report. A leaving node declares its work in its digest.
+bool FormerOwners::has_consent(const ShardName& name, const TableEntry& entry) {
+  const Peer* const owner = members_.find(entry.owner);
+  // An older member would not be ready while a type has owners for only some of its shards.
+  const auto is_older = [](const Peer& peer) {
+    return !peer.dead && std::ranges::count(peer.traits.features, kCloseFeature) == 0;
+  };
+  if (owner == nullptr || owner->dead || owner->leaving || members_.peers().size() == 1 ||
+      std::ranges::any_of(members_.peers(), is_older))
+    return true;
+  const auto found = releasable_.find(name);
+  if (found != releasable_.end() && found->second == entry.owner) return true;
+  insert(former_, entry.owner);
+  return false;
 }
 
 // A leaving node sends its workers to the others when it has no more turns for them.
@@ -73,6 +92,7 @@ void FormerOwners::wait_for_former(Time now, Shard& shard, NodeKey owner) {
 }
 
 void FormerOwners::ask_former(Time now, std::vector<Output>& out) {
+  releasable_.clear();
   std::erase_if(former_, [this](NodeKey key) { return !members_.alive(key); });
   if (former_.empty()) return;
   if (now >= ask_former_at_) {
@@ -94,8 +114,13 @@ void FormerOwners::note_former(const RegionReport& report) {
     if (shard != nullptr && shard->former == report.node) kept.push_back(shard);
   }
   for (auto& [name, type] : book_.types()) {
-    for (Shard& shard : type.shards) {
+    const bool consents =
+        type.unhosted_since != kNever && std::ranges::count(report.keeps, name) == 0;
+    for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
+      Shard& shard = type.shards[i];
       if (shard.former == report.node) shard.former = kNoNode;
+      if (consents && shard.entry.owner == report.node)
+        releasable_[{name, ShardId{i}}] = report.node;
     }
   }
   for (Shard* shard : kept) shard->former = report.node;

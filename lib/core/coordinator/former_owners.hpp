@@ -1,7 +1,9 @@
 // Takes shards away without a next owner, and keeps each from being placed again until its former
-// owner has reported that it let go.
+// owner has reported that it let go. An owner that stays is asked first, because tells may wait
+// there.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -21,17 +23,22 @@ class FormerOwners {
   void wait_for_former(Time now, Shard& shard, NodeKey owner);
   void ask_former(Time now, std::vector<Output>& out);
   void note_former(const RegionReport& report);
-  void clear() { former_.clear(); }
+  void clear() {
+    former_.clear();
+    releasable_.clear();
+  }
   [[nodiscard]] bool awaits(NodeKey node) const { return contains(former_, node); }
 
  private:
+  bool has_consent(const ShardName& name, const TableEntry& entry);
   void expect_workers(Time now, Type& type) const;
   [[nodiscard]] Duration patience_with(NodeKey owner) const;
 
   Tenure& tenure_;
   const Members& members_;
   ShardBook& book_;
-  KeySet former_;
+  KeySet former_;                            // the nodes whose reports are awaited
+  std::map<ShardName, NodeKey> releasable_;  // by the reports since the last tick
   Time ask_former_at_{};
 };
 

@@ -5,7 +5,6 @@ namespace shardbus::runtime {
 namespace {
 
 constexpr std::size_t kMovesAtOnce = 4096;
-constexpr Duration kAwaitingCheck = milliseconds(25);  // it searches the mailboxes
 
 // Each round of the balancer adds moves regardless, so busy entities cannot stall a stop.
 bool may_move_more(const Worker& worker) {
@@ -85,7 +84,6 @@ void WorkerDirectory::resize_backlog() {
 
 void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& offered) {
   if (std::exchange(worker.leaving, false)) withdraw_types(worker, true);
-  awaiting_.erase(type.index);
   worker.offers[type.index] = offered;
   if (!worker.types.insert(type.index).second) return;
   hosts_[type.index].push_back(&worker);
@@ -181,9 +179,7 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
       return one.second.awaited && one.second.last_of.contains(index);
     };
     if (std::ranges::any_of(workers_, may_return)) continue;
-    const bool waits = hosts_[index].empty() && has_foreign_tells(type);
-    type.attached = !hosts_[index].empty() || (waits && lacks_other_hosts(type));
-    if (waits) awaiting_.insert(index);
+    type.attached = !hosts_[index].empty();
   }
   if (finished) worker.types.clear();
   catalog_.announce();
@@ -195,39 +191,17 @@ bool WorkerDirectory::lacks_other_hosts(const TypeInfo& type) const {
   return !others->hosts_elsewhere.empty() && others->attached && others->workers.profiles.empty();
 }
 
-// Tells from other nodes keep their order only in their mailboxes, and those end with the shard.
-bool WorkerDirectory::has_foreign_tells(const TypeInfo& type) {
-  if (node_leaves_ || !type.was_durable || context_.has_older_member()) return false;
-  const auto is_foreign = [this](const Letter& one) {
-    return one.is_durable_tell() && one.kept.sender() != context_.self().value;
-  };
-  return std::ranges::any_of(entities_.table.works(), [&](const std::unique_ptr<Work>& work) {
-    return work->cell != nullptr && work->shard->kind.info == &type &&
-           work->mailbox.find(is_foreign) != nullptr;
-  });
-}
-
 void WorkerDirectory::tick() {
   for (auto& [session, worker] : workers_) {
     worker.drops.flush(sessions_, session);
     if (!worker.leaving) worker.unmoved.clear();
     if (may_move_more(worker)) move_some(worker);
   }
-  if (awaiting_.empty() || context_.now < awaiting_due_) return;
-  awaiting_due_ = context_.now + kAwaitingCheck;
-  std::erase_if(awaiting_, [this](std::uint32_t index) {
-    TypeInfo& type = catalog_.at(index);
-    // The workers of the other nodes may have stopped since, before they could take the shards.
-    const bool waits = has_foreign_tells(type), keeps = waits && lacks_other_hosts(type);
-    if (std::exchange(type.attached, keeps) != keeps) catalog_.announce();
-    return !waits;
-  });
 }
 
 Time WorkerDirectory::next_deadline() const {
   const auto is_moving = [](const auto& one) { return may_move_more(one.second); };
-  if (std::ranges::any_of(workers_, is_moving)) return context_.now;
-  return awaiting_.empty() ? kNever : std::max(awaiting_due_, context_.now);
+  return std::ranges::any_of(workers_, is_moving) ? context_.now : kNever;
 }
 
 void WorkerDirectory::begin_leave() {
@@ -304,7 +278,9 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
   };
   std::map<std::uint64_t, Worker::Remains> by_shard = worker.departed;
   for (const EntityShard* const shard : entities_.table.shards()) {
-    if (lacks_host(*shard->kind.info)) by_shard.try_emplace(shard->key(), remains_in(*shard));
+    if (!lacks_host(*shard->kind.info)) continue;
+    const Worker::Remains live = remains_in(*shard);
+    if (live.tells > 0 || live.states > 0) by_shard[shard->key()] = live;  // it may have come back
   }
   for (const auto& [key, remains] : by_shard) {
     const TypeInfo& type = catalog_.at(remains.type);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -68,16 +67,11 @@ class WorkerDirectory {
     const Worker* const known = assigned(shard);
     return known != nullptr ? known : choose(shard);
   }
-  // Whether the type has no worker, and is announced only for the sake of its queued tells.
-  [[nodiscard]] bool awaits_worker(const TypeInfo& type) const {
-    return type.attached && awaiting_.contains(type.index);
-  }
   void tick();
   [[nodiscard]] Time next_deadline() const;
 
  private:
   void move_some(Worker& worker);
-  bool has_foreign_tells(const TypeInfo& type);
   void withdraw_types(Worker& worker, bool finished);
   void configure(const TypeInfo& type);
   void count_workers(std::uint32_t type);
@@ -97,8 +91,6 @@ class WorkerDirectory {
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
   std::unordered_map<std::uint64_t, Worker*> assigned_;
   WorkerActivations activations_;
-  std::set<std::uint32_t> awaiting_;  // types with foreign tells and no worker
-  Time awaiting_due_{};
   bool node_leaves_ = false;
 };
 

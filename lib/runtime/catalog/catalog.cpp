@@ -226,7 +226,9 @@ bool Catalog::hosted_elsewhere(std::string_view type) const {
 void Catalog::note_others(TypeInfo& type) {
   const HostedType* const others = known(type.name);
   TypeReleases& releases = releases_[type.name];
+  type.announced = others != nullptr;
   if (type.hosted() || others != nullptr) {
+    type.kept_for_tells = false;
     type.was_durable =
         (type.hosted() ? type.placement : others->placement).persistence != Persistence::none;
     if (releases.set_durable(type.was_durable && context_.config.store.custom != nullptr))

@@ -54,6 +54,8 @@ struct TypeInfo {
   bool attached = false;                           // hosted by workers of this node
   bool was_durable = false;                        // when a member last hosted it
   bool owned_elsewhere = false;                    // another node has some of its shards
+  bool announced = false;                          // some member says that it hosts the type
+  bool kept_for_tells = false;                     // nobody hosts it, but its shards stay here
   const CustomPartitioner* partitioner = nullptr;  // in the node's configuration
   bool indirect = false;                           // it has a partitioner or cuts
   bool splitting = false;                          // this node is changing its map

@@ -46,6 +46,7 @@ struct ControlStatus {
   std::map<NodeKey, std::string> strangers{};
   std::string held_back{};     // "below minimum members: 1 of 3, not allocating"; empty: nothing is
   bool awaits_server = false;  // it takes no durable shards while the others lack their database
+  std::vector<std::string> hosted_types{};  // by any member, ordered
 };
 
 // One change of the table, as this node learned it. `told`: by a delta; else the node pulled the

@@ -52,6 +52,7 @@ ControlStatus ControlPlane::status() const {
   status.held_back = parts.allocator.held_back();
   if (status.held_back.empty()) status.held_back = parts.servers.refusal();
   if (status.held_back.empty()) status.held_back = parts.own_types.cut_off();
+  for (const HostedType& type : known_types()) status.hosted_types.push_back(type.name);
   status.strict_waits = parts.strict.waits();
   status.differs = parts.known.own_difference();
   if (status.differs.empty()) status.differs = parts.own_types.withheld();

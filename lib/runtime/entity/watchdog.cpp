@@ -101,10 +101,14 @@ Time Watchdog::give_up_time(const Letter& letter, const EntityShard& shard) cons
   const Time deadline = letter.kept.deadline();
   if (why == Pause::no_host && leaving_) return deadline;
   if (letter.progress.tick != 0) return kNever;
-  // If no worker comes, the coordinator takes the shard away, which ends its messages.
+  // That peer may send its workers here.
   if (why == Pause::no_host && peer_leaves_ && !shard.kind.info->hosted())
     return deadline == kNever ? kNever : letter.queued + (deadline - letter.queued) / 10 * 9;
-  if (letter.progress.give_up != Time{}) return letter.progress.give_up;
+  if (why == Pause::no_host && shard.kind.info->kept_for_tells && !letter.is_durable_tell())
+    return letter.queued +
+           std::min(context_.config.unknown_type_wait, (deadline - letter.queued) / 4 * 3);
+  const bool waited_for_peer = letter.progress.give_up == kNever && shard.kind.info->kept_for_tells;
+  if (letter.progress.give_up != Time{} && !waited_for_peer) return letter.progress.give_up;
   if (why == Pause::no_host) {  // with a host elsewhere, the shard is about to move there
     const DataConfig& config = context_.config;
     return since +

@@ -79,7 +79,6 @@ std::set<std::string> unhosted_types(DataParts& parts) {
   }
   std::erase_if(names, [&](const std::string& name) {
     const TypeInfo* const own = parts.catalog.find(name);
-    if (own != nullptr && parts.remote.workers().awaits_worker(*own)) return false;
     return name.starts_with('$') || parts.catalog.known(name) != nullptr ||
            (own != nullptr && own->hosted());
   });

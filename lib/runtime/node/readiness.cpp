@@ -113,10 +113,12 @@ std::string why_not_ready(const ClusterView& view, std::uint32_t members) {
     std::size_t unowned = 0;
     for (std::size_t i = 0; i < type.entries.size(); ++i)
       unowned += type.entries[i].owner == kNoNode && in_use(type, i) ? 1 : 0;
-    // Of a type that lost its last host nobody owns anything: that holds up nobody else.
-    const bool hosted = unowned < type.shard_count + type.map.cuts.size() ||
-                        std::any_of(view.hosts.begin(), view.hosts.end(),
-                                    [&](const HostedType& host) { return host.name == type.name; });
+    // A type that has lost its last host holds up nobody, even if tells keep some of its shards.
+    const bool placing = unowned < type.shard_count + type.map.cuts.size() &&
+                         std::ranges::binary_search(status.hosted_types, type.name);
+    const bool hosted =
+        placing || std::any_of(view.hosts.begin(), view.hosts.end(),
+                               [&](const HostedType& host) { return host.name == type.name; });
     if (unowned > 0 && hosted) {
       return std::to_string(unowned) + " shards of " + type.name + " have no owner";
     }

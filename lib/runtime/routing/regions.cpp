@@ -61,8 +61,10 @@ void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::M
     }
     case core::Region::Verdict::stale:
       context_.count(Count::stale_messages);
+      if (unowned_.rescue(type, message)) return;
       return asks_.refuse(message, Errc::stale_owner, "overtaken by a newer route");
     case core::Region::Verdict::not_here:
+      if (unowned_.rescue(type, message)) return;
       return asks_.refuse(message, Errc::stale_owner, "the shard is not on this node");
   }
 }
@@ -261,6 +263,7 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
     shards_.note_term(request->term);
     coordinator_ = from;
     RegionReport answer = shards_.report(request->term, request->claimant);
+    answer.keeps = unowned_.types_to_keep();
     if (from == context_.self()) return context_.listener->on_control(from, std::move(answer));
     (void)links_.send_control(from, answer);
     return;
@@ -307,61 +310,53 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
 }
 
 void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) {
-  std::visit(
-      Overloaded{
-          [&](core::StopEntities&) { stop_entities(type, id); },
-          [&](core::SendItem& o) { send_item(type, id, o); },
-          [&](core::AckStream& o) {
-            wire::StreamEnd ack{{type.name, id}, o.generation, o.index, context_.self()};
-            std::string envelope;
-            wire::encode(envelope, ack, wire::Kind::stream_ack);
-            links_.send_ack(o.to, envelope);
-          },
-          [&](core::AnswerCoordinator& o) { answer_coordinator(type, id, o); },
-          [&](core::AnswerFence& o) {
-            const wire::FenceOk answer{{type.name, id}, o.fence.id, o.fence.sender,
-                                       o.generation,    o.node,     o.lost};
-            if (o.fence.origin == context_.self()) return sender_->on_fence_ok(answer);
-            (void)links_.send(o.fence.origin, answer);
-          },
-          [&](core::SendOwnFence& o) {
-            sender_->check_fence_later(type, id);
-            pass_fence(type, id, o.via, o.fence);
-          },
-          [&](core::PassFence& o) { pass_fence(type, id, o.to, o.fence); },
-          [&](core::RestoreEntity& o) {
-            if (!o.entity.records && !belongs(type, id, o.entity.id))
-              return context_.count(Count::states_lost);
-            entities_.moves.restore(entities_of(type, id), std::move(o.entity));
-          },
-          [&](core::DeliverParked& o) { deliver_parked(type, id, o.message); },
-          [&](core::FailParked& o) { asks_.refuse(o.message.asker, o.message.slot, o.code, ""); },
-          [&](core::DropEntities& o) {
-            if (o.fenced) context_.count(Count::shards_fenced);
-            context_.listener->log(o.fenced ? LogLevel::warn : LogLevel::debug,
-                                   o.fenced ? "region.fenced" : "region.dropped",
-                                   "type=" + type.name + " shard=" + std::to_string(id.value));
-            rescue_tells(entities_of(type, id), o.fenced);
-            entities_.moves.drop(entities_of(type, id), o.fenced);
-          },
-      },
-      output);
+  std::visit(Overloaded{
+                 [&](core::StopEntities&) { stop_entities(type, id); },
+                 [&](core::SendItem& o) { send_item(type, id, o); },
+                 [&](core::AckStream& o) {
+                   wire::StreamEnd ack{{type.name, id}, o.generation, o.index, context_.self()};
+                   std::string envelope;
+                   wire::encode(envelope, ack, wire::Kind::stream_ack);
+                   links_.send_ack(o.to, envelope);
+                 },
+                 [&](core::AnswerCoordinator& o) { answer_coordinator(type, id, o); },
+                 [&](core::AnswerFence& o) {
+                   const wire::FenceOk answer{{type.name, id}, o.fence.id, o.fence.sender,
+                                              o.generation,    o.node,     o.lost};
+                   if (o.fence.origin == context_.self()) return sender_->on_fence_ok(answer);
+                   (void)links_.send(o.fence.origin, answer);
+                 },
+                 [&](core::SendOwnFence& o) {
+                   sender_->check_fence_later(type, id);
+                   pass_fence(type, id, o.via, o.fence);
+                 },
+                 [&](core::PassFence& o) { pass_fence(type, id, o.to, o.fence); },
+                 [&](core::RestoreEntity& o) {
+                   if (!o.entity.records && !belongs(type, id, o.entity.id))
+                     return context_.count(Count::states_lost);
+                   entities_.moves.restore(entities_of(type, id), std::move(o.entity));
+                 },
+                 [&](core::DeliverParked& o) { deliver_parked(type, id, o.message); },
+                 [&](core::FailParked& o) { fail_parked(type, o); },
+                 [&](core::DropEntities& o) {
+                   if (o.fenced) context_.count(Count::shards_fenced);
+                   context_.listener->log(
+                       o.fenced ? LogLevel::warn : LogLevel::debug,
+                       o.fenced ? "region.fenced" : "region.dropped",
+                       "type=" + type.name + " shard=" + std::to_string(id.value));
+                   unowned_.rescue(entities_of(type, id), o.fenced);
+                   entities_.moves.drop(entities_of(type, id), o.fenced);
+                 },
+             },
+             output);
 }
 
-// Tells that this node has routed wait again, ahead of its later ones. Any others could overtake
-// those of their senders, or fall behind them, so they become dead letters.
-void Regions::rescue_tells(EntityShard& shard, bool fenced) {
-  std::vector<std::string> own;
-  for (Letters tells = entities_.moves.take_durable_tells(shard); !tells.empty();) {
-    std::unique_ptr<Letter> tell = tells.pop();
-    if (!fenced && (tell->kept.sender() == context_.self().value || links_.size() == 0)) {
-      own.push_back(tell->kept.parked(shard.kind.info->name).envelope);
-    } else {
-      entities_.calls.interrupted().add(tell->copy(), "its shard lost its owner before it started");
-    }
-    entities_.table.recycle(std::move(tell));
-  }
-  held_.put_back(own);
+void Regions::fail_parked(const Type& type, const core::FailParked& failure) {
+  const core::Parked& parked = failure.message;
+  if (failure.code == Errc::stale_owner &&
+      unowned_.rescue(type, wire::own_envelope(parked.envelope).message))
+    return;
+  asks_.refuse(parked.asker, parked.slot, failure.code, "");
 }
 
 bool Regions::put_back(const Outgoing& tell, std::uint64_t sequence) {

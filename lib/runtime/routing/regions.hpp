@@ -9,6 +9,7 @@
 #include "runtime/routing/departures.hpp"
 #include "runtime/routing/held_queues.hpp"
 #include "runtime/routing/shard_table.hpp"
+#include "runtime/routing/unowned_tells.hpp"
 
 namespace shardbus::runtime {
 
@@ -31,10 +32,10 @@ class Regions {
         links_(links),
         asks_(asks),
         shards_(shards),
-        held_(held),
         entities_(entities),
         departures_(context, links, shards, entities),
-        arrivals_(context, links, shards, entities) {}
+        arrivals_(context, links, shards, entities),
+        unowned_(context, links, shards, held, entities) {}
 
   void set_sender(LocalSender& sender) { sender_ = &sender; }
 
@@ -98,7 +99,7 @@ class Regions {
   bool take_stopped();
   void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);
   void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);
-  void rescue_tells(EntityShard& shard, bool fenced);
+  void fail_parked(const Type& type, const core::FailParked& failure);
   void deliver_parked(Type& type, ShardId id, const core::Parked& parked);
   void send_item(Type& type, ShardId id, core::SendItem& send);
   void answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer);
@@ -110,10 +111,10 @@ class Regions {
   Links& links_;
   AskTable& asks_;
   ShardTable& shards_;
-  HeldQueues& held_;
   EntityRuntime& entities_;
   Departures departures_;
   Arrivals arrivals_;
+  UnownedTells unowned_;
   LocalSender* sender_ = nullptr;
   std::deque<Decision> outbox_;
   bool carrying_ = false;

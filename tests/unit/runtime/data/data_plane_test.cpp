@@ -197,6 +197,62 @@ TEST_F(DataPlaneTest, WhatAnEntityThatWasLeftBehindAnswersDoesNotCount) {
       << "head, message and tail";
 }
 
+TEST_F(DataPlaneTest, APatientSplitIsPutOffByALongHandler) {
+  LateExecutor executor;
+  TestNode node(1, {}, &executor);
+  const ShardId root = shard_of("id", kShards), half{kShards};
+  const TableEntry entry{key_of(1), TestNode::generation()};
+  Outcome running;
+  pass(node, [&] {
+    node.host("echo");
+    node.own("echo");
+    node.plane->cluster().on_region_command(
+        key_of(1), RehomeShard{{"echo", half}, kShards, entry.generation, {}});
+    node.ask({"echo", "id", "silence", "x"}, 60s, running);
+  });
+  const PartitionCommand split{.step = PartitionCommand::Step::change,
+                               .ticket = {Term{1}, key_of(1), 2},
+                               .type = {"echo", kShards, {1, {{half, root, root, 1}}}},
+                               .shards = {root, half},
+                               .entry = entry,
+                               .patient = true};
+  pass(node, [&] {
+    executor.begin();
+    node.plane->cluster().on_region_command(key_of(1), split);
+  });
+  for (int i = 0; i < 4; ++i) {
+    later(node.plane->config().handoff_timeout);
+    pass(node);
+  }
+  EXPECT_EQ(running.times, 0) << running.text;
+  const auto& answer = std::get<PartitionAnswer>(node.listener.control.back());
+  EXPECT_NE(answer.refusal.find("is still running silence"), std::string::npos) << answer.refusal;
+  pass(node, [&] { executor.run(); });
+}
+
+TEST_F(DataPlaneTest, ADurableTellThatMissesItsOwnerBecomesADeadLetter) {
+  HostedType durable{"log", kShards};
+  durable.placement.persistence = Persistence::state;
+  connect();
+  pass(b_, [&] {
+    b_.own("log");
+    b_.plane->cluster().set_known_types({durable});
+    b_.owner("log", kNoNode, 2);
+  });
+  pass(a_, [&] {
+    a_.owner("log", key_of(2));
+    EXPECT_EQ(a_.plane->tell({"log", "id", "note", "late"}), Errc::ok);
+  });
+  exchange();
+  pass(b_, [&] { b_.owner("log", key_of(1), 3); });
+  ASSERT_EQ(b_.wire.link.size(), 1U);
+  const Envelopes sent({b_.wire.link.front().second});
+  const std::vector<wire::Envelope> tells = sent.of(wire::Kind::tell);
+  ASSERT_EQ(tells.size(), 1U);
+  EXPECT_EQ(tells.front().message.method, InterruptedTells::kMethod);
+  EXPECT_EQ(tells.front().message.payload, "late");
+}
+
 // Neither a move nor a loss of the shard waits for what the pool has not begun, and the pool never
 // begins it.
 TEST_F(DataPlaneTest, WhatThePoolHasNotBegunMovesOn) {

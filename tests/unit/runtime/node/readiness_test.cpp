@@ -42,6 +42,14 @@ TEST_F(ReadinessTest, ANodeWaitsForItsShare) {
   EXPECT_FALSE(waits());
 }
 
+TEST_F(ReadinessTest, UnownedShardsMatterOnlyWhileTheirTypeHasAHost) {
+  view_.hosts.clear();
+  table_.types[0].entries[3].owner = kNoNode;
+  EXPECT_FALSE(waits());
+  view_.status.hosted_types = {"cart"};
+  EXPECT_EQ(why_not_ready(view_, 2), "1 shards of cart have no owner");
+}
+
 // Two nodes, and the other one's machine is lost: nothing but an order ends that.
 TEST_F(ReadinessTest, WhereNoMajorityIsHeardItNamesWhoAndTheWayOut) {
   view_.table = std::make_shared<const AllocationTable>(table_);
