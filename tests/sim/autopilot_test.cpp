@@ -21,12 +21,18 @@ struct Job {
   MSGPACK_DEFINE_MAP(number)
 };
 
+struct LongJob : Job {};
+
 std::map<std::string, std::uint32_t> jobs_done;
 
 struct Sleeper {
   static Task<> handle(const Job& job, Context& context) {
     EXPECT_EQ(job.number, ++jobs_done[std::string(context.id())]);
     co_await context.sleep(5ms);
+  }
+  static Task<> handle(const LongJob& /*job*/, Context& context) {
+    co_await context.sleep(90s);
+    ++jobs_done["long"];
   }
 };
 
@@ -44,8 +50,8 @@ class PilotTest : public testing::Test {
     config.data.traits.features = features_of({}, {});
     config.data.traits.features.emplace_back(kAutopilotFeature);
     world_ = std::make_unique<World>(config);
-    world_->replace_workload(
-        {entity_type<Sleeper>("cart", {.shard_count = shards}, on<Job>("job"))});
+    world_->replace_workload({entity_type<Sleeper>("cart", {.shard_count = shards}, on<Job>("job"),
+                                                   on<LongJob>("long_job"))});
     for (int i = 0; i < machines; ++i) world_->start(i, i == 0);
     run(8s, 0);
   }
@@ -128,6 +134,19 @@ TEST_F(PilotTest, ANewCoordinatorMergesTheAutopilotsSplitsButNotTheOperators) {
   world_->crash(0);
   run(35s, 0);
   EXPECT_EQ(cuts(), std::vector{operators});
+}
+
+TEST_F(PilotTest, ASplitWaitsForALongHandler) {
+  start(3, 1);
+  world_->call_from(1, [this](Caller& caller) {
+    EXPECT_TRUE(caller.tell({"cart", "long", "long_job", pack(Job{++sent_["long"]})}).ok());
+  });
+  run(85s, 100);
+  EXPECT_TRUE(cuts().empty());
+  run(120s, 100);
+  EXPECT_FALSE(cuts().empty());
+  run(1s, 0);
+  EXPECT_EQ(jobs_done, sent_);
 }
 
 TEST_F(PilotTest, AdviceHasFiguresAndChangesNothing) {
