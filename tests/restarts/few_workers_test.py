@@ -114,7 +114,7 @@ def test_a_node_that_loses_its_worker_waits_for_that_of_a_leaving_node(handler_s
             assert counts(site.add_to_all("idle", "busy")) == {1}
             a.daemon.terminate()
             wait_until(lambda: "a" not in b.owners("idle"), "a has handed off the idle type")
-            worker.stop(PATIENCE)
+            worker.stop(12)  # as the last host, it awaits the held handler for most of this time
         asks = site.add_to_all("idle", "busy")
         time.sleep(handler_seconds)
         site.release()
