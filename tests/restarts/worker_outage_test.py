@@ -56,7 +56,8 @@ class Outage(Cluster):
         self.sent += count
 
     def counts(self):
-        return {self["b"].client.entity("diary", entity).ask("count") for entity in IDS}
+        client = self["b"].client
+        return {client.entity("diary", entity).ask("count", timeout=PATIENCE) for entity in IDS}
 
     def assert_resumes(self, node, **options):
         self.worker(self[node], [diary(**options)])
