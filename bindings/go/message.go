@@ -75,7 +75,7 @@ func (m *message) objection(s *session) *Error {
 	// A node accepts the messages of an entity that it has deactivated, so its successor may too.
 	if a := m.sender; a != nil && a.kind.durable() &&
 		(a.discarded || a.session != s &&
-			(a.session.phase == serving || a.number <= a.session.revoked)) {
+			(a.session.phase == serving || a.session.revoked.has(a.number))) {
 		return a.staleError()
 	}
 	if m.done != nil && m.origin != nil && m.origin.undone.Load() { // it was queued, or is retried

@@ -88,8 +88,8 @@ func (s *scheduler) take(e envelope) {
 	case request:
 		s.enqueue(&body, e.size)
 	case cancellation:
-		if n := body.activation; body.discard && s.activations[n] == nil && n > s.session.revoked {
-			s.session.revoked = n
+		if n := body.activation; body.discard && s.activations[n] == nil {
+			s.session.revoked.add(n)
 		}
 		s.interrupt(body)
 	case dropped:

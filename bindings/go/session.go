@@ -21,10 +21,10 @@ type session struct {
 	welcome   welcome
 	turns     *scheduler // only in a worker
 	served    bool       // the node has sent WELCOME
-	revoked   uint64     // the newest activation that was discarded after it had ended
-	typeless  bool       // a stopping worker has opened it only to send
-	lastHost  bool       // its DRAIN said that messages may be waiting for this worker
-	receiving bool       // the driver is here, and inspects the turns next
+	revoked   revocations
+	typeless  bool // a stopping worker has opened it only to send
+	lastHost  bool // its DRAIN said that messages may be waiting for this worker
+	receiving bool // the driver is here, and inspects the turns next
 	ended     refusal
 	pauses    pauseWatch
 	phase     closePhase

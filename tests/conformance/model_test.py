@@ -6,6 +6,7 @@ import functools
 import os
 import random
 from concurrent.futures import ThreadPoolExecutor
+from threading import BrokenBarrierError
 
 import msgpack
 import pytest
@@ -48,7 +49,9 @@ def check(play, seed):
     failed = [one for one in play(histories(seed)) if one.failure]
     if failed:
         counts = dict(collections.Counter(subject(one.failure) for one in failed))
-        short = shrink(min(failed, key=lambda one: one.played),
+        # When a disruption fails, only one history learns why.
+        causes = [one for one in failed if not isinstance(one.failure, BrokenBarrierError)]
+        short = shrink(min(causes or failed, key=lambda one: one.played),
                        functools.partial(play, patience=SHRINKING_PATIENCE))
         pytest.fail(f"MODEL_SEEDS={seed} fails in {counts}. One of these, shortened:\n"
                     f"{short.history}\n{short.failure!r}", pytrace=False)

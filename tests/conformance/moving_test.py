@@ -137,15 +137,28 @@ def test_background_work_of_a_durable_entity_tells_through_the_next_node(scene, 
     assert "$act" not in (scene.new.take(TELL)[HEADERS] or {})
 
 
-@pytest.mark.parametrize("end", ["discarded", "last_commit_failed", "crashed"])
+def test_the_failed_commit_of_another_entity_does_not_cost_it_that_tell(scene):
+    scene.host(credit=0)
+    tell = scene.leave_work(scene.old, "t_state")
+    scene.old.turn(DEACTIVATE, "t_state", 1, MOVED)
+    tell()
+    scene.old.say([CANCEL, 0, None, 2, True])
+    scene.old.drain(FIN_ACK, DONE)
+    scene.new.accept()
+    assert "$act" not in (scene.new.take(TELL)[HEADERS] or {})
+
+
+@pytest.mark.parametrize("end", ["discarded", "last_commit_failed", "many_failed", "crashed"])
 def test_a_tell_that_may_show_an_uncommitted_change_does_not_move(scene, end):
     scene.host(credit=0)
     tell = scene.leave_work(scene.old, "t_state")
-    if end == "last_commit_failed":
+    if end.endswith("failed"):
         scene.old.turn(DEACTIVATE, "t_state", 1, MOVED)
     tell()
     if end != "crashed":
         scene.old.say([CANCEL, 0, None, 1, True])
+        for first in range(2, 17_000 if end == "many_failed" else 2, 500):  # too many to remember
+            scene.old.say(*([CANCEL, 0, None, first + more, True] for more in range(500)))
         scene.old.drain(FIN_ACK, DONE)
     else:
         scene.old.close()

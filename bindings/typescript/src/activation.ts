@@ -109,7 +109,7 @@ export class Activation {
   }
 
   get revoked(): boolean {
-    return this.#revoked || this.type.durable && this.number <= this.host.revokedThrough;
+    return this.#revoked || this.type.durable && this.host.revoked.has(this.number);
   }
 
   effect(body: EffectBody): void {

@@ -7,6 +7,7 @@ import { Numbered } from "./numbered.js";
 import { Parts } from "./parts.js";
 import { finishLimitMs } from "./release-0-3.js";
 import { Reports } from "./reports.js";
+import { Revocations } from "./revocations.js";
 import { type Notice, Sender } from "./sender.js";
 import type { Session } from "./session.js";
 import { Slot } from "./slot.js";
@@ -38,8 +39,7 @@ export class Host {
   released = false;
   /** The node's DRAIN said that messages may be waiting for this worker. */
   wasLast = false;
-  /** The newest activation that was discarded after it had ended. */
-  revokedThrough = 0;
+  readonly revoked = new Revocations();
   /** The clock of a node that was started for testing, in Unix milliseconds. */
   testTime?: number;
   readonly #activations = new Map<number, Activation>();
@@ -74,9 +74,7 @@ export class Host {
         return this.#put(envelope, { kind: "deactivate", reason: a as number, keep: !!c,
           limit: Number(b ?? 0) || this.session.payloadLimit });
       case Kind.cancel:
-        if (second && !this.#activations.has(first as number)) {
-          this.revokedThrough = Math.max(this.revokedThrough, first as number);
-        }
+        if (second && !this.#activations.has(first as number)) this.revoked.add(first as number);
         this.#activations.get(first as number)?.cancel(!!second);
         return this.sender.wake();
       case Kind.drop:

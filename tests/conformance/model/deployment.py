@@ -62,10 +62,10 @@ class Deployment(contextlib.ExitStack):
         if embeds_node(self._language):
             wait_until(lambda: hosted.done() or self._has_open_moves(), "a move")
             yield
-        assert hosted.result(PATIENCE) == {}
+        assert hosted.result(PATIENCE) == {}, f"the new worker: {hosted.result()}"
         stopped = self.runner.start("stop", worker=old, timeout_ms=PATIENCE * 1000)
         yield
-        assert stopped.result(PATIENCE) == {}
+        assert stopped.result(PATIENCE) == {}, f"the old worker: {stopped.result()}"
 
     def _has_open_moves(self):
         """Only the coordinator knows, and after a restart that is no longer the broker."""

@@ -233,7 +233,7 @@ class DurableContext(Context):
         """Its own node would accept its messages, so the node after a DRAIN may get them."""
         protocol = self._worker._protocol
         return (self._ended and not self._discarded and protocol.continues(self.epoch)
-                and (self.epoch, self._activation or 0) > protocol.revoked_through)
+                and not protocol.revoked.has(self.epoch, self._activation or 0))
 
     def _hold_ask(self, call: Call) -> bool:
         """An ask from outside a turn waits for a save, unless that save may be waiting for it."""

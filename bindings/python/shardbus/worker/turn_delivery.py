@@ -142,8 +142,7 @@ class TurnDelivery(Delivery):
         slot = self._slots.get(cancel.activation)
         if slot is None:
             if cancel.discard:
-                self._protocol.revoked_through = max(self._protocol.revoked_through,
-                                                     (self._protocol.epoch, cancel.activation))
+                self._protocol.revoked.add(self._protocol.epoch, cancel.activation)
             return
         if not cancel.discard:
             self._interrupt(slot)

@@ -22,6 +22,7 @@ from .context import Context
 from .durable_activation import DurableActivation
 from .durable_context import DurableContext
 from .executor import Executor
+from .revocations import Revocations
 from .shard_delivery import ShardDelivery
 from .stop_report import Losses
 from .turn_delivery import TurnDelivery
@@ -85,8 +86,7 @@ class WorkerProtocol(Handler):
         self._stops: list[threading.Event] = []  # one for each call that waits for its end
         self.leaving = self._node_has_all = False
         self.losses = Losses(self.session, worker.link.queue.tells)  # since it began to leave
-        # The epoch and number of the newest activation that was discarded after it had ended.
-        self.revoked_through = (0, 0)
+        self.revoked = Revocations()
         self.test_time: datetime | None = None  # of a node that was started for testing
         self._arrived = 0
         self._log_drops_at = 0.0

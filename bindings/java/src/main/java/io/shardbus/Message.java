@@ -25,7 +25,7 @@ record Message(String type, byte[] id, String method, Map<String, Object> header
     headers.remove("$chain");
     return !origin.durable()
         || origin.session().handshake.hasBegun() && !origin.discarded().getAsBoolean()
-            && origin.activation() > origin.session().revokedThrough;
+            && !origin.session().revoked.has(origin.activation());
   }
 
   int size() {

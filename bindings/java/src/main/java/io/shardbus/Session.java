@@ -16,7 +16,7 @@ final class Session {
   final Role role; // as its HELLO declared
   final InboundCredit inbound = new InboundCredit(this); // only a worker grants any
   final CloseHandshake handshake = new CloseHandshake();
-  volatile long revokedThrough; // the newest activation that was discarded after it had ended
+  final Revocations revoked = new Revocations();
   final Release03Goodbye goodbye = new Release03Goodbye();
   boolean lastHost; // its DRAIN said that messages may be waiting for this worker
   long lastTell; // the ledger's number of the latest tell that it carried

@@ -81,7 +81,7 @@ final class Turns {
         if (activation != null) {
           activation.cancel(discard);
         } else if (discard) {
-          session.revokedThrough = Math.max(session.revokedThrough, number);
+          session.revoked.add(number);
         }
       }
       case Wire.DROP -> drop(envelope.body(0).items());
