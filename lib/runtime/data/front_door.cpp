@@ -2,16 +2,12 @@
 
 #include <algorithm>
 
-#include "shardbus/version.hpp"
-#include "wire/client_map.hpp"
 #include "wire/diagnosis.hpp"
-#include "wire/enqueue_codec.hpp"
 
 namespace shardbus::runtime {
 namespace {
 
 constexpr std::uint32_t kStrikesMax = 1000;
-constexpr std::uint32_t kRetryMs = 1000;
 constexpr std::uint32_t kBadFramesMax = 16;
 constexpr Duration kImplicitIdle = std::chrono::seconds(60);
 constexpr Duration kLastWords = milliseconds(100);  // so that NO_SESSION arrives before the cut
@@ -23,35 +19,6 @@ bool only_workers_send(wire::Kind kind) {
   return kind == wire::Kind::reply || kind == wire::Kind::error || kind == wire::Kind::released ||
          kind == wire::Kind::offer || kind == wire::Kind::completed || kind == wire::Kind::effect ||
          kind == wire::Kind::part || kind == wire::Kind::part_ack;
-}
-
-DrainScope drain_scope_of(const wire::Hello& hello) {
-  if (hello.role == wire::Role::worker) return DrainScope::all;
-  return hello.close && hello.addresses > 1 ? DrainScope::mobile_clients : DrainScope::clients;
-}
-
-bool is_repeated(const wire::Hello& hello, const FrontSession* session) {
-  return session != nullptr && !session->implicit && session->sender == hello.sender &&
-         session->role == hello.role;
-}
-
-bool offers_the_same(const wire::Hello& hello, const Worker& worker) {
-  const auto is_accepted = [&](const HostedType& type) {
-    return std::ranges::any_of(worker.offers, [&](const auto& one) { return one.second == type; });
-  };
-  return std::ranges::all_of(hello.types, is_accepted) && hello.behaviours == worker.behaviours;
-}
-
-// Any member may have a stored message that is blamed for the end of this worker's last session.
-void announce_worker(DataContext& context, Links& links, WorkerTag session) {
-  if (session == WorkerTag{}) return;
-  context.worker_returns.on_attached(session);
-  std::string envelope;
-  wire::encode(envelope, wire::Attached{session});
-  for (const NodeKey peer : links.members()) {
-    const auto& features = links.at(peer).features();
-    if (features && features->close) (void)links.send_raw(peer, envelope);
-  }
 }
 
 }  // namespace
@@ -209,7 +176,7 @@ void FrontDoor::on_session_envelope(FrontSession*& session, wire::Envelope& enve
       worker.stops = false;
       if (remote_.workers().node_leaves() || session->closing.begun())
         return remote_.workers().retire(worker);
-      return offer(*session, types);
+      return handshake_.offer(*session, types);
     }
     case wire::Kind::goodbye:
       close(*session, false);
@@ -320,61 +287,12 @@ void FrontDoor::close(FrontSession& session, bool kick, std::string_view cause) 
   if (!sessions_.has_sender(sender)) shards_.forget_sender(sender);
 }
 
-// Code 0: nothing stands against it. A time of 0 to retry after: the settings have to change.
-wire::Reject FrontDoor::objection(std::uint32_t connection, const wire::Hello& hello,
-                                  const FrontSession* session) {
-  const auto reject = [](Errc code, std::string text, std::uint32_t retry_ms = 0) {
-    return wire::Reject{static_cast<std::uint16_t>(code), std::move(text), retry_ms};
-  };
-  if (hello.major != kProtocolMajor) {
-    return reject(Errc::version_mismatch, "this node speaks protocol " +
-                                              std::to_string(kProtocolMajor) + ", HELLO says " +
-                                              std::to_string(hello.major));
-  }
-  if (!hello.cluster.empty() && hello.cluster != context_.config.cluster) {
-    return reject(Errc::cluster_mismatch, "this node is of cluster \"" + context_.config.cluster +
-                                              "\", HELLO says \"" + hello.cluster + "\"");
-  }
-  if (wire::Reject denied = access_.objection(connection, hello); denied.code != 0) return denied;
-  // A sender is known by its number; a client with a node's would speak in that node's name.
-  if (hello.sender == context_.self().value || links_.knows(NodeKey{hello.sender})) {
-    return reject(Errc::invalid_argument, "this sender number is a node's; pick another one");
-  }
-  if (hello.role == wire::Role::node) {
-    return reject(Errc::invalid_argument, "nodes greet at " + context_.config.self.peer);
-  }
-  const auto leaves = [&](std::uint32_t retry_ms) {
-    return reject(Errc::not_ready, "this node leaves the cluster", retry_ms);
-  };
-  if (leaving_ || drain_scope_of(hello) <= sessions_.scope()) return leaves(kRetryMs);
-  if (session == nullptr && sessions_.size() >= context_.config.sessions) {
-    context_.count(Count::refused_sessions);
-    return reject(Errc::busy, "sessions are at their limit", kRetryMs);
-  }
-  if (hello.role != wire::Role::worker) return {};
-  const bool node_leaves = remote_.workers().node_leaves();
-  // Checking large descriptions can take longer than a worker waits before it repeats its HELLO.
-  if (!node_leaves && is_repeated(hello, session) &&
-      offers_the_same(hello, *remote_.workers().find(session->number)))
-    return {};
-  for (const HostedType& offered : hello.types) {
-    std::string why =
-        remote_.workers().objection(offered, hello.lifecycle ? &hello.behaviours : nullptr);
-    if (why.empty()) continue;
-    return node_leaves ? leaves(kRetryMs) : reject(Errc::config_mismatch, std::move(why));
-  }
-  if (!node_leaves) return {};
-  const LastWorkers::Verdict verdict = remote_.last_workers().on_hello(hello);
-  if (verdict == LastWorkers::Verdict::taken_back) return {};
-  return leaves(verdict == LastWorkers::Verdict::unneeded ? kRetryMs : kRetryMs / 10);
-}
-
 void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*& session,
                          const wire::Envelope& envelope) {
   wire::Hello hello;
   wire::Reject rejection{static_cast<std::uint16_t>(Errc::malformed), "HELLO cannot be read", 0};
   if (wire::decode(envelope, hello) == Errc::ok) {
-    rejection = objection(connection, hello, session);
+    rejection = handshake_.objection(connection, hello, session, leaving_);
   } else {
     context_.count(Count::malformed_frames);
   }
@@ -384,55 +302,12 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
     wire::encode(frame, rejection);
     return send_now(connection, delimited, frame);
   }
-  if (is_repeated(hello, session)) return welcome(*session);
+  if (FrontHandshake::is_repeated(hello, session)) return handshake_.welcome(*session);
   if (session != nullptr) close(*session, false);  // another one begins
   session = &sessions_.open(connection, delimited);
-  session->role = hello.role;
-  access_.identify(*session);
-  session->lifecycle = hello.lifecycle;
-  session->durable = hello.durable;
-  session->calls = hello.calls;
-  session->close = hello.close;
-  session->drained_in = drain_scope_of(hello);
-  session->patches = hello.patches;
-  session->views = hello.views;
-  session->maps = hello.maps;
-  session->enqueue = hello.enqueue && hello.lifecycle;
-  session->transfer = hello.transfer;
-  if (hello.role == wire::Role::worker) {
-    session->workers = hello.workers;
-    session->slots = hello.slots;
-    session->drop = hello.drop;
-    session->clock = hello.clock && context_.config.test != nullptr;
-    session->max_pause = milliseconds(hello.process.max_pause_ms);
-    session->takes_reports = hello.pressure;
-    session->pressed = core::PressedTargets(Pressure::overflow);
-  }
-  shards_.on_sender_back(hello.sender);
-  sessions_.set_sender(*session, hello.sender);
-  session->label =
-      hello.node.name.empty() ? "client:" + std::to_string(hello.sender) : hello.node.name;
-  session->wants_table = hello.wants_table;
-  session->max_batch = std::clamp<std::uint32_t>(hello.max_batch, 1, wire::kBatchMax);
-  session->credit = first_credit(*session);
-  session->first_grant = hello.credit;
-  session->grant.grant(hello.credit.envelopes, hello.credit.bytes);
-  welcome(*session);
-  if (session->role == wire::Role::worker) {
-    next_sweep_ = context_.now;  // it may be the successor of one that died without a word
-    session->worker_tag = WorkerTag::of(hello.sender, hello.process.id, session->number);
-    announce_worker(context_, links_, session->worker_tag);
-    remote_.workers().add(*session, hello);
-    offer(*session, hello.types);
-  }
-}
-
-// Short-lived clients would otherwise each add a whole window to a full queue.
-core::CreditGrant FrontDoor::first_credit(const FrontSession& session) const {
-  const QueueSize window = session.own_window(context_.config);
-  const bool scarce = session.role == wire::Role::client && gauge_.any_full();
-  const QueueSize first = scarce ? FrontSession::kTrickle : window;
-  return {window.messages, window.bytes, first.messages, first.bytes};
+  // It may be the successor of one that died without a word.
+  if (hello.role == wire::Role::worker) next_sweep_ = context_.now;
+  handshake_.accept(*session, hello);
 }
 
 // The ReplyGate normally keeps a client below both amounts, but it goes by estimates. Each other
@@ -447,42 +322,6 @@ bool FrontDoor::is_deaf(const FrontSession& session) const {
   return session.unsent_bytes > (stalled ? kStalledBytesMax : kUnsentBytesMax) + on_the_way;
 }
 
-void FrontDoor::welcome(FrontSession& session) {
-  wire::Welcome answer;
-  answer.session = session.number;
-  answer.lifecycle = session.lifecycle;
-  answer.calls = session.calls;
-  answer.close = session.close;
-  answer.patches = session.patches;
-  answer.views = session.views;
-  answer.maps = session.maps;
-  answer.enqueue = session.enqueue;
-  answer.clock = session.clock;
-  answer.workers = session.workers;
-  answer.slots = session.slots;
-  answer.drop = session.drop;
-  answer.durable = session.durable;
-  answer.transfer = session.transfer;
-  answer.pressure = session.takes_reports;
-  answer.node = context_.config.self;
-  answer.cluster = context_.config.cluster;
-  answer.cluster_id = context_.cluster_id;
-  answer.credit = {session.credit.told_envelopes(), session.credit.told_bytes()};
-  answer.limits = {wire::kFrameBytesMax, wire::kBatchMax, wire::kEntityIdBytesMax,
-                   wire::kPayloadBytesMax};
-  answer.ping_ms = static_cast<std::uint32_t>(
-      std::chrono::duration_cast<milliseconds>(context_.config.ping_interval).count());
-  if (session.role == wire::Role::worker) {
-    answer.worker_lease_ms = static_cast<std::uint32_t>(
-        std::chrono::duration_cast<milliseconds>(context_.config.worker_lease).count());
-  }
-  (void)sessions_.begin(session);
-  wire::encode(session.batch, answer);
-  sessions_.commit(session);
-  if (session.wants_table) send_table(session);
-  if (session.clock) sessions_.send_clock(session, false);
-}
-
 void FrontDoor::send_here(std::uint32_t connection, bool delimited) {
   std::string frame;
   wire::encode(frame, wire::Here{context_.config.cluster, context_.cluster_id, context_.config.self,
@@ -490,38 +329,10 @@ void FrontDoor::send_here(std::uint32_t connection, bool delimited) {
   send_now(connection, delimited, frame);
 }
 
-void FrontDoor::send_table(FrontSession& session) {
-  wire::ClientTable table;
-  table.table = shards_.table();
-  for (const CustomPartitioner& custom : context_.config.partitioners) {  // clients lack these
-    std::erase_if(table.table.types,
-                  [&](const TypeTable& type) { return type.name == custom.type; });
-  }
-  std::erase_if(table.table.types, [](const TypeTable& one) { return one.name == wire::kEnqueue; });
-  // Without the map, the owner of an original shard forwards for those split off it.
-  for (TypeTable& type : table.table.types) {
-    type.unsettled.clear();
-    if (!session.maps) type.entries.resize(type.shard_count);
-    type.map = session.maps ? wire::client_map(type.map) : PartitionMap{};
-  }
-  table.nodes = links_.nodes();
-  table.nodes.push_back(context_.config.self);
-  std::string envelope;
-  wire::encode(envelope, table);
-  if (envelope.size() > wire::kFrameBytesMax) {  // without rows the client goes through any node
-    context_.listener->log(LogLevel::warn, "front.table_too_large",
-                           "client=" + session.label + " bytes=" + std::to_string(envelope.size()));
-    table.table.types.clear();
-    envelope.clear();
-    wire::encode(envelope, table);
-  }
-  sessions_.send_raw(session.number, envelope);
-}
-
 void FrontDoor::tick() {
   if (sessions_.take_table_due()) {
     for (auto& [number, session] : sessions_.all()) {
-      if (session->wants_table && !leaving_) send_table(*session);
+      if (session->wants_table && !leaving_) handshake_.send_table(*session);
     }
   }
   while (!kicks_.empty() && kicks_.front().first <= context_.now) {
@@ -582,7 +393,7 @@ void FrontDoor::say_goodbye() {
   for (auto& [number, session] : sessions_.all()) {
     if (session->implicit) continue;
     // Tables are throttled, and a smart client sends here until it knows the new owners.
-    if (session->wants_table && !session->closing.begun()) send_table(*session);
+    if (session->wants_table && !session->closing.begun()) handshake_.send_table(*session);
     if (!session->close) sessions_.signal(*session, wire::Kind::goodbye);
   }
 }
@@ -640,25 +451,6 @@ void FrontDoor::set_policy(std::shared_ptr<const access::Policy> policy) {
   for (const auto& [number, why] : ended) dismiss(number, why, Errc::not_authorised);
   access_.forget_removed_clients();
   watchers_.wake_sessions();
-}
-
-void FrontDoor::offer(const FrontSession& session, const std::vector<HostedType>& types) {
-  WorkerDirectory& workers = remote_.workers();
-  Worker& worker = *workers.find(session.number);
-  for (const HostedType& offered : types) {
-    std::string why = access_.objection(session, offered.name);
-    const Errc code = why.empty() ? Errc::config_mismatch : Errc::not_authorised;
-    if (why.empty())
-      why = workers.objection(offered, worker.lifecycle ? &worker.behaviours : nullptr);
-    if (why.empty()) {
-      workers.host(worker, *router_.add_type(offered.name, offered.shard_count)->info, offered);
-      continue;
-    }
-    std::string envelope;
-    wire::encode(envelope, wire::Reject{static_cast<std::uint16_t>(code), std::move(why), 0});
-    sessions_.send_raw(session.number, envelope);
-  }
-  catalog_.announce();
 }
 
 }  // namespace shardbus::runtime

@@ -14,6 +14,7 @@
 
 #include "runtime/data/front_access.hpp"
 #include "runtime/data/front_dispatch.hpp"
+#include "runtime/data/front_handshake.hpp"
 #include "runtime/data/withdrawals.hpp"
 #include "wire/codec.hpp"
 
@@ -29,11 +30,11 @@ class FrontDoor {
         sessions_(parts.sessions),
         asks_(parts.asks),
         shards_(parts.shards),
-        gauge_(parts.gauge),
         router_(router),
         remote_(remote),
         watchers_(watchers),
         access_(context, parts.sessions),
+        handshake_(context, catalog, parts, router, remote, access_),
         dispatch_(context, parts, router, remote, watchers) {}
 
   // --- events of the transport ---
@@ -71,19 +72,13 @@ class FrontDoor {
                    wire::Envelope& envelope);
   void on_hello(std::uint32_t connection, bool delimited, FrontSession*& session,
                 const wire::Envelope& envelope);
-  wire::Reject objection(std::uint32_t connection, const wire::Hello& hello,
-                         const FrontSession* session);
   void on_message(FrontSession*& session, wire::Envelope& envelope);
   void on_reply(FrontSession& session, const wire::Envelope& envelope);
   bool is_too_late(FrontSession& session, const wire::Envelope& envelope);
   bool over_credit(FrontSession*& session, const wire::Envelope& envelope);
   void close(FrontSession& session, bool kick, std::string_view cause = {});
-  [[nodiscard]] core::CreditGrant first_credit(const FrontSession& session) const;
   [[nodiscard]] bool is_deaf(const FrontSession& session) const;
-  void offer(const FrontSession& session, const std::vector<HostedType>& types);
-  void welcome(FrontSession& session);
   void send_here(std::uint32_t connection, bool delimited);
-  void send_table(FrontSession& session);
   void send_now(std::uint32_t connection, bool delimited, const std::string& frame);
 
   DataContext& context_;
@@ -92,11 +87,11 @@ class FrontDoor {
   Sessions& sessions_;
   AskTable& asks_;
   ShardTable& shards_;
-  PressureGauge& gauge_;
   Router& router_;
   RemoteBackend& remote_;
   WatchHub& watchers_;
   FrontAccess access_;
+  FrontHandshake handshake_;
   FrontDispatch dispatch_;
   Withdrawals withdrawals_{context_, sessions_, asks_, router_, watchers_};
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
