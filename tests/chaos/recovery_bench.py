@@ -23,7 +23,7 @@ LIMITS = {
         {"up again": 3},
     "chaos/scenarios_test.py::"
     "test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit":
-        {"beyond the handoff timeout": 2},
+        {"beyond the time that the stop gives a handler": 2},
     "chaos/scenarios_test.py::test_h091_a_machine_that_stood_still_goes_on_with_nothing":
         {"last command after the pause": 0.5},
     "chaos/scenarios_test.py::test_a_client_that_stands_still_does_not_delay_a_move":

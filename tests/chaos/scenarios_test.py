@@ -246,8 +246,8 @@ def test_h002_what_is_queued_when_a_shard_moves_is_handled_once_and_in_order(tmp
 
 @pytest.mark.full
 def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_path):
-    limit = 2
-    # Only the stop's own deadline ends the handler.
+    limit, patience = 2, 9
+    # Only the stop's own deadline ends the handler, three seconds early.
     flags = ("--handoff-timeout", f"{limit}s", "--leave-timeout", "12s", "--ping-interval", "60s",
              *PATIENT)
     with cluster_of(2, tmp_path, *flags) as cluster:
@@ -278,7 +278,7 @@ def test_h018_an_entity_that_does_not_stop_holds_up_nobody_beyond_the_limit(tmp_
             took = time.monotonic() - begin
             # They had saved their state in time, and did not pay for the one that would not end.
             assert [bus.entity(TYPE, name).ask("peek")[1] for name in same] == [1] * len(same)
-            measured("until the neighbours of a stuck handler have moved", took)
+            measured("beyond the time that the stop gives a handler", took - patience)
             with pytest.raises(shardbus.UnknownOutcome):
                 hanging.result(20)
             assert bus.entity(TYPE, stubborn).ask("peek", timeout=PATIENCE)[0] == other.name
