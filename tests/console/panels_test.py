@@ -93,8 +93,9 @@ def test_charts_show_the_busiest_beside_the_mean(page, nodes):
     page.wait_for_refresh()
     for chart in ("#node-chart", "#shard-chart"):
         assert "× the mean" in page.text(chart)
-        busiest, mean = (page.run("return arguments[0].getBBox()", page.find(f"{chart} {line}"))
-                         for line in ("path.busiest", "path.mean"))
+        busiest, mean = page.run(  # in one script, because a refresh replaces the lines
+            "return [...arguments].map(line => document.querySelector(line).getBBox())",
+            f"{chart} path.busiest", f"{chart} path.mean")
         assert busiest["width"] > 0 and busiest["y"] < mean["y"]
     page.find("#node-chart svg").send_keys(Keys.ARROW_LEFT)
     assert "× the mean at " in page.text("#node-chart")

@@ -257,10 +257,10 @@ def test_memory_stays_bounded(entities, size, database, tmp_path):
     with contextlib.closing(sqlite3.connect(tmp_path / "first.db")) as file:
         file.executescript(f"""
             WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {entities})
-            INSERT INTO entities SELECT i + 1, type, randomblob(16), 1, 1 FROM n, types
+            INSERT INTO entities SELECT i + 1000, type, randomblob(16), 1, 1 FROM n, types
             WHERE name = 'counter';
             INSERT INTO states SELECT entity, 1, 0, NULL, randomblob({size}) FROM entities
-            WHERE entity > 1""")
+            WHERE entity > 1000""")
     results = []
     for command, name, url in [("backup", "a", first), ("restore", "a", database.url),
                                ("backup", "b", database.url),

@@ -89,6 +89,7 @@ def test_a_move_may_die_at_any_moment_of_its_cut_over(start, several):
 
 
 SEED = """
+DELETE FROM shardbus.entities;  -- the record of releases, which stays in the first database
 INSERT INTO shardbus.types (cluster, name, layout) SELECT cluster, 'odd', '4 shards'
   FROM shardbus.types LIMIT 1;
 CREATE TEMP TABLE s AS SELECT type, n, decode(repeat('00', n % 3) || '5c222c2829ff', 'hex')
