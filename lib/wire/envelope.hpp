@@ -330,6 +330,7 @@ struct StreamEnd {  // also acknowledges: `stream_ack` has the same shape, with 
   Generation generation;
   std::uint64_t index = 0;
   NodeKey node;
+  std::uint64_t reported_tells = 0, reported_states = 0;  // as lost, by a stopping worker
 };
 
 // node -> worker: an entity's saved state; worker -> node inside `released`.

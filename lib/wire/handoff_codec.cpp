@@ -106,13 +106,23 @@ Errc decode(const Envelope& in, StreamFence& out) {
 
 void encode(std::string& out, const StreamEnd& item, Kind kind) {
   Writer to(out);
-  write_stream(to, kind, item, 1);
+  const bool reports = item.reported_tells > 0 || item.reported_states > 0;
+  write_stream(to, kind, item, reports ? 3 : 1);
   write_key(to, item.node);
+  if (!reports) return;
+  to.uint(item.reported_tells);
+  to.uint(item.reported_states);
 }
 
 Errc decode(const Envelope& in, StreamEnd& out) {
   Cursor from = read_stream(in, out, 1);
   out.node = read_key(from);
+  if (in.body_items >= kStreamItems + 3) {
+    Cursor rest = from;  // any other further elements are ignored
+    const std::uint64_t tells = rest.uint(), states = rest.uint();
+    out.reported_tells = rest.ok() ? tells : 0;
+    out.reported_states = rest.ok() ? states : 0;
+  }
   return from.error();
 }
 

@@ -1,17 +1,20 @@
 """Tells reach the owner of a durable type just after its only worker has stopped."""
 
+import time
+
 import pytest
 import shardbus
 from cluster import PATIENT, Cluster
 from postgres import Postgres
+from rolling import Brokers, Figures
 from waiting import wait_until
 
 PATIENCE = 120
 IDS = [f"d{number}" for number in range(8)]
 
 
-def diary(**options):
-    @shardbus.define("diary", shards=4, **options)
+def diary(name="diary", **options):
+    @shardbus.define(name, shards=4, **options)
     class Diary:
         state: int
 
@@ -100,3 +103,29 @@ def test_they_outlast_their_coordinator(site):
     with pytest.raises(shardbus.NoSuchType):
         site.counts()
     site.assert_resumes("b")
+
+
+# Each type gets its first tell at another moment, so some are on their way while the coordinator
+# takes their shards away.
+@pytest.mark.parametrize("node", ["a", pytest.param("c", marks=pytest.mark.full)])
+def test_a_first_tell_keeps_its_place_whenever_it_arrives(node, tmp_path):
+    names = [f"diary{number}" for number in range(30)]
+    with (Postgres() as server,
+          Brokers(Figures(), [*PATIENT, "--store", server.url], tmp_path, "") as site):
+        for name in "abc":
+            site.place(name, 0.15)
+        site.start("a", "b", "c")
+        worker = site.worker(site["c"], [*map(diary, names), Idle])
+        site.wait(types=[*names, "idle"])
+        entities = [site["b"].client.entity(name, "d") for name in names]
+        assert worker.stop(PATIENCE).clean
+        for entity in entities:
+            entity.tell("write", {"number": 0})
+            time.sleep(0.07)
+        wait_until(lambda: not any(site.owners("idle")), "the idle type has no owners")
+        for entity in entities:
+            entity.tell("write", {"number": 1})
+        site.worker(site[node], list(map(diary, names)))
+        site.wait(types=names)
+        counts = [entity.ask_future("count", timeout=PATIENCE) for entity in entities]
+        assert [count.result(PATIENCE) for count in counts] == [2] * len(names)

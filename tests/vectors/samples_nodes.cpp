@@ -87,6 +87,9 @@ void add_handoff_samples(Samples& samples) {
               encoded(wire::StreamFence{kShard, generation, 3, node_a().key, fence, generation}));
   const wire::StreamEnd end{kShard, generation, 4, kNoNode};
   samples.add("stream_end", [&](std::string& out) { wire::encode(out, end, Kind::stream_end); });
+  const wire::StreamEnd reported{kShard, generation, 4, kNoNode, 200, 3};
+  samples.add("stream_end_reported",
+              [&](std::string& out) { wire::encode(out, reported, Kind::stream_end); });
   const wire::StreamEnd ack{kShard, generation, 4, node_b().key};
   samples.add("stream_ack", [&](std::string& out) { wire::encode(out, ack, Kind::stream_ack); });
 }

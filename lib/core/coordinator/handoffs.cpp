@@ -37,6 +37,9 @@ void Handoffs::note_answer(Time now, const RegionAnswer& answer) {
     ++tenure_.ignored_answers;
     return;
   }
+  if (answer.kind == RegionAnswerKind::refused && shard->entry.owner == kNoNode &&
+      shard->op.kind == OpKind::none)
+    return give_back(now, *shard, answer);
   if (answer.kind == RegionAnswerKind::progress || answer.kind == RegionAnswerKind::refused) {
     return note_from_old_owner(now, *shard, answer);
   }
@@ -109,6 +112,22 @@ void Handoffs::note_from_old_owner(Time now, Shard& shard, const RegionAnswer& a
   shard.retry_at = now + (leaves ? tenure_.config.retry_leaving : shard.retry_wait);
   tenure_.dirty = true;
   start_freeze(now, shard, op.to, op.generation, op.from);
+}
+
+// Tells have reached the former owner of an unhosted shard, and keep their order only in a mailbox.
+void Handoffs::give_back(Time now, Shard& shard, const RegionAnswer& answer) {
+  const Peer* const former = members_.find(answer.node);
+  const bool is_free = !shard.held && shard.entry.generation == answer.generation &&
+                       (shard.former == answer.node || !members_.alive(shard.former)) &&
+                       !book_.types().at(answer.shard.type).reserves(answer.shard.shard) &&
+                       homes_.may_rehome(answer.shard.type, kNoNode);
+  if (!is_free || former == nullptr || former->dead || former->leaving) {
+    ++tenure_.ignored_answers;
+    return;
+  }
+  tenure_.dirty = true;
+  shard.former = kNoNode;
+  start(now, shard, OpKind::rehome, kNoNode, answer.node, kNoNode, Cause::undone);
 }
 
 void Handoffs::confirm(Time now, const ShardName& name, Shard& shard, const RegionAnswer& answer) {

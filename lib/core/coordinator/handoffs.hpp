@@ -28,6 +28,7 @@ class Handoffs {
 
  private:
   void note_from_old_owner(Time now, Shard& shard, const RegionAnswer& answer);
+  void give_back(Time now, Shard& shard, const RegionAnswer& answer);
   void confirm(Time now, const ShardName& name, Shard& shard, const RegionAnswer& answer);
   [[nodiscard]] Time timeout_at(const Op& op) const;
 

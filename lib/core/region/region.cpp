@@ -32,7 +32,8 @@ class Region::Checked {
               "a transfer is accepted exactly while it can make this node the owner");
     invariant(r.incoming_.arrived() == 0 || incoming || r.state_ == RegionState::frozen,
               "a partial transfer ends with its move");
-    invariant(r.held_.empty() || r.stopping_ || incoming || (fencing && r.takes()),
+    invariant(!r.vacated_ || r.state_ == RegionState::none, "a vacated region has no shard");
+    invariant(r.held_.empty() || r.stopping_ || incoming || (fencing && r.takes()) || r.keeps(),
               "messages are buffered only while something will release them");
   }
 
@@ -83,6 +84,7 @@ void Region::on_fence(const PassingFence& fence, Outputs& out) {
       rare_.hit(Mark::fence_dropped);
       return;
     case RegionState::none:
+      if (keeps()) return held_.hold(fence);
       break;
   }
   // Nothing of this sender waits here, so the named owner is the right way on.
@@ -236,6 +238,7 @@ void Region::rehome(Generation generation, Generation frozen, Outputs& out) {
 void Region::become_owner(Generation generation) {
   invariant(frozen_ < generation, "a frozen generation is never owned");
   state_ = RegionState::owner;
+  vacated_ = false;
   generation_ = generation;
   other_ = kNoNode;
   lost_to_ = kNoNode;
@@ -323,6 +326,37 @@ void Region::go_past(NodeKey leaver, const TableEntry& owner, Outputs& out) {
   resend_own_fence(out);
 }
 
+// --- as a former owner without a successor ---
+
+void Region::keep(Parked tell, Outputs& out) {
+  invariant(vacated_, "only a vacated region keeps tells");
+  tell.deadline = kNever;
+  held_.hold(std::move(tell));
+  if (held_.messages() == 1) place_kept({}, out);
+}
+
+void Region::place_kept(const TableEntry& entry, Outputs& out) {
+  if (!keeps()) return;
+  const Checked checked(*this);
+  if (entry.owner == kNoNode || entry.owner == self_ || entry.generation <= generation_) {
+    out.emplace_back(AnswerCoordinator{RegionAnswerKind::refused, generation_});
+    return;
+  }
+  state_ = RegionState::forward;
+  vacated_ = false;
+  generation_ = entry.generation;
+  other_ = entry.owner;
+  outgoing_.redirect(other_);
+  if (!own_fence_.is_open()) release_held(out);
+}
+
+void Region::give_up_kept(Outputs& out) {
+  if (!keeps()) return;
+  const Checked checked(*this);
+  vacated_ = false;
+  release_held(out);
+}
+
 // --- as the next owner ---
 
 void Region::become_incoming(Generation generation, NodeKey from, Outputs& out) {
@@ -344,6 +378,7 @@ void Region::become_incoming(Generation generation, NodeKey from, Outputs& out) 
     lose_incoming(out);
   }
   state_ = RegionState::incoming;
+  vacated_ = false;
   generation_ = generation;
   other_ = from;
   lost_to_ = kNoNode;
@@ -540,7 +575,7 @@ void Region::after_own_fence(Outputs& out) {
     outgoing_.redirect(other_);
     incoming_.drop_arrived();  // of a frozen transfer, which the leaver has taken back
   }
-  if (state_ != RegionState::incoming) release_held(out);
+  if (state_ != RegionState::incoming && !vacated_) release_held(out);
   if (const auto move = plan_.take_deferred()) begin(move->generation, move->next, out);
 }
 
@@ -549,6 +584,7 @@ void Region::after_own_fence(Outputs& out) {
 void Region::on_table(const TableEntry& entry, Outputs& out) {
   if (entry.owner == self_ || entry.generation <= generation_) return;
   const Checked checked(*this);
+  if (vacated_ && entry.owner == kNoNode) generation_ = entry.generation;
   // The old owner took all of it back.
   if (state_ == RegionState::frozen && !source_dead_) incoming_.drop_arrived();
   if (state_ == RegionState::incoming) {
@@ -570,6 +606,7 @@ void Region::on_table(const TableEntry& entry, Outputs& out) {
   counters_.fenced += fenced ? 1 : 0;
   rare_.hit(fenced ? Mark::fenced_by_table : Mark::dropped_unhosted);
   state_ = RegionState::none;
+  vacated_ = !fenced;
   stopping_ = false;
   plan_.end();
   generation_ = entry.generation;

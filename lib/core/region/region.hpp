@@ -85,6 +85,16 @@ class Region {
   // there straight, once all that went through the leaver is through (rule 11).
   void go_past(NodeKey leaver, const TableEntry& owner, Outputs& out);
 
+  // --- after the shard was taken away for want of a host (rule 26) ---
+  // Buffers a tell that still came here, and asks the coordinator to give the shard back.
+  void keep(Parked tell, Outputs& out);
+  // Asks again, or forwards the tells if `entry` names another owner.
+  void place_kept(const TableEntry& entry, Outputs& out);
+  // Fails the tells with stale_owner, and keeps no later ones.
+  void give_up_kept(Outputs& out);
+  [[nodiscard]] bool may_keep() const { return vacated_; }
+  [[nodiscard]] bool keeps() const { return vacated_ && held_.messages() > 0; }
+
   // --- the world ---
   void on_own_fence(std::uint64_t id, Outputs& out);  // answered, or its path lost
   void on_table(const TableEntry& entry, Outputs& out);
@@ -177,6 +187,7 @@ class Region {
   RegionState state_ = RegionState::none;
   bool stopping_ = false;     // owner: BEGIN taken, handlers still run
   bool source_dead_ = false;  // incoming, frozen: `other_` is dead
+  bool vacated_ = false;      // none: it was the owner, and had no successor
   std::uint32_t parked_limit_;
   OwnFence own_fence_;
   SenderMarks marks_;

@@ -9,6 +9,12 @@ namespace shardbus::runtime {
 void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool drained) {
   if (stop.unbounded) worker.has_deadline = false;
   if (std::exchange(worker.stops, true)) return;
+  worker.out_of_time = kNever;
+  worker.departed.clear();
+  for (EntityShard* const shard : entities_.table.shards()) {
+    // It has taken over whatever its predecessors reported.
+    if (worker.offers.contains(shard->kind.info->index)) shard->reported = {};
+  }
   // A worker without slots has been sent its messages already.
   if (drained || !worker.pools.front()->slots.bounded()) return workers_.retire(worker);
   Stop& own = stops_[worker.session] = {context_.recent()};
@@ -16,6 +22,7 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
     const Duration timeout = context_.config.handoff_timeout;
     const Duration time = stop.time ? *stop.time : timeout;
     own.finish_by = context_.now + time - DrainDeadlines::reserve_of(time);
+    own.count_time = DrainDeadlines::reserve_of(time) / 2;
     own.deactivates_idle_at = context_.now + std::min(timeout, time / 4);
   }
   if (!review(worker, own)) stops_.erase(worker.session);
@@ -59,7 +66,8 @@ bool StoppingWorkers::has_work_for_hooks() const {
   return std::ranges::any_of(stops_, [this](const auto& one) {
     const Worker* const worker = workers_.find(one.first);
     if (worker == nullptr || worker->last_of.empty()) return false;
-    return worker->activations > 0 || backlog_of(*worker, one.second).entity_tells;
+    return worker->activations > 0 ||
+           (worker->out_of_time == kNever && backlog_of(*worker, one.second).entity_tells);
   });
 }
 
@@ -145,11 +153,6 @@ bool StoppingWorkers::must_serve(const Worker& worker, Stop& stop) {
 }
 
 void StoppingWorkers::serve(Worker& worker, Stop& stop) {
-  // A shard stays in its account until it is back, or has a worker elsewhere that accounts for it.
-  std::erase_if(worker.departed, [&](const auto& one) {
-    return worker.shards.contains(one.first) ||
-           !workers_.lacks_other_hosts(catalog_.at(one.second.type));
-  });
   if (context_.now >= stop.deactivates_idle_at) {
     stop.deactivates_idle_at = kNever;
     deactivate_idle(worker);
@@ -160,13 +163,25 @@ void StoppingWorkers::serve(Worker& worker, Stop& stop) {
   catalog_.announce();
 }
 
+// The last handlers and hooks of other hosts may still send some. A leaving node counts them
+// itself.
+bool StoppingWorkers::must_count(Worker& worker, Stop& stop) {
+  const auto is_durable = [this](std::uint32_t type) { return catalog_.at(type).was_durable; };
+  if (workers_.node_leaves() || std::ranges::all_of(worker.last_of, is_durable)) return false;
+  if (worker.out_of_time == kNever) {
+    worker.out_of_time = context_.now;
+    stop.detector->restart();
+  }
+  return !stop.detector->finished() &&
+         context_.now < std::min(worker.out_of_time, stop.finish_by) + stop.count_time;
+}
+
 bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   const Time now = context_.now;
   const Duration timeout = context_.config.handoff_timeout;
   if (!worker.stops) {  // it has offered its types again
     worker.finishing = worker.awaited = false;
     worker.last_of.clear();
-    worker.departed.clear();
     for (const auto& [key, shard] : worker.shards) entities_.reschedule(*shard);
     return false;
   }
@@ -188,9 +203,12 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   const bool may_move = !worker.leaving || worker.activations > 0 || now < worker.retired + timeout;
   const Backlog backlog = backlog_of(worker, stop);
   worker.cut_backlog = is_last || !has_time || backlog.accepted;
-  worker.awaited = has_time && (is_last ? !stop.detector->finished()
-                                        : worker.activations > 0 || (may_move && backlog.accepted));
-  if (has_time && !worker.awaited) worker.departed.clear();  // the whole cluster has finished
+  if (has_time) {
+    worker.awaited = is_last ? !stop.detector->finished()
+                             : worker.activations > 0 || (may_move && backlog.accepted);
+  } else {
+    worker.awaited = must_count(worker, stop);
+  }
   // No shard moves while this node still announces its type.
   const auto blocks_move = [&](std::uint32_t index) {
     const TypeInfo& type = catalog_.at(index);

@@ -69,21 +69,18 @@ struct Worker {
   std::string label;
   WorkerProcess process;
   Time attached{};
-  Time retired{};  // while it is leaving
+  Time retired{};             // while it is leaving
+  Time out_of_time = kNever;  // since when its stop only counts what is left
   bool lifecycle = false;
   bool transfer = false;
   bool takes_drops = false;
-  bool takes_losses = false;  // in GOODBYE
-  bool leaving = false;       // until it has our GOODBYE
-  bool stops = false;         // it has asked to leave, and waits for that GOODBYE
-  bool finishing = false;     // it stops, but is still a host; see StoppingWorkers
-  bool awaited = false;       // it may be needed again, so it gets no GOODBYE yet
-  bool cut_backlog = false;   // its GOODBYE counts the tells that are left
-  struct Remains {
-    std::uint32_t type = 0;
-    std::uint64_t tells = 0, states = 0;
-  };
-  std::map<std::uint64_t, Remains> departed;  // by key: shards that left while it was a last host
+  bool takes_losses = false;                  // in GOODBYE
+  bool leaving = false;                       // until it has our GOODBYE
+  bool stops = false;                         // it has asked to leave, and waits for that GOODBYE
+  bool finishing = false;                     // it stops, but is still a host; see StoppingWorkers
+  bool awaited = false;                       // it may be needed again, so it gets no GOODBYE yet
+  bool cut_backlog = false;                   // its GOODBYE counts the tells that are left
+  std::map<std::uint32_t, Remains> departed;  // by type: of shards that left after `out_of_time`
   bool has_deadline = false;  // for its stop; otherwise handoff_timeout limits its handlers
   bool spare = false;         // it is being emptied, to be sent to another node
   std::size_t activations = 0;

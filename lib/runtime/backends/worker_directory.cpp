@@ -11,15 +11,6 @@ bool may_move_more(const Worker& worker) {
   return !worker.unmoved.empty() && worker.activations < worker.unmoved.size() + kMovesAtOnce;
 }
 
-Worker::Remains remains_in(const EntityShard& shard) {
-  Worker::Remains remains{shard.kind.info->index};
-  if (shard.kind.durable == nullptr) remains.tells = queued_tells(shard);
-  for (const Cell::Owner& cell : shard.cells) {
-    if (cell->work != nullptr && cell->work->state.saved()) ++remains.states;
-  }
-  return remains;
-}
-
 }  // namespace
 
 std::string WorkerDirectory::objection(const HostedType& offered,
@@ -261,10 +252,13 @@ void WorkerDirectory::move_when_idle(const WorkerActivation& activation) {
 }
 
 // Its next host is stopping too, and may have had its GOODBYE by the time that it arrives.
-void WorkerDirectory::note_departure(const EntityShard& shard) {
+void WorkerDirectory::note_departure(EntityShard& shard) {
+  const std::uint32_t type = shard.kind.info->index;
   for (auto& [session, worker] : workers_) {
-    if (worker.last_of.contains(shard.kind.info->index))
-      worker.departed[shard.key()] = remains_in(shard);
+    if (!worker.stops || worker.out_of_time == kNever || !worker.last_of.contains(type)) continue;
+    const Remains remains = unreported_in(shard);
+    worker.departed[type].add(remains);
+    shard.reported.add(remains);
   }
 }
 
@@ -276,14 +270,15 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
     return worker.profiles.contains(type.index) && !type.local && hosts_[type.index].empty() &&
            (!catalog_.hosted_elsewhere(type.name) || worker.last_of.contains(type.index));
   };
-  std::map<std::uint64_t, Worker::Remains> by_shard = worker.departed;
-  for (const EntityShard* const shard : entities_.table.shards()) {
-    if (!lacks_host(*shard->kind.info)) continue;
-    const Worker::Remains live = remains_in(*shard);
-    if (live.tells > 0 || live.states > 0) by_shard[shard->key()] = live;  // it may have come back
+  std::map<std::uint32_t, Remains> by_type = worker.departed;
+  for (EntityShard* const shard : entities_.table.shards()) {
+    if (!lacks_host(*shard->kind.info) || shard->mode == EntityShard::Mode::arriving) continue;
+    const Remains remains = unreported_in(*shard);
+    by_type[shard->kind.info->index].add(remains);
+    if (worker.out_of_time != kNever) shard->reported.add(remains);
   }
-  for (const auto& [key, remains] : by_shard) {
-    const TypeInfo& type = catalog_.at(remains.type);
+  for (const auto& [index, remains] : by_type) {
+    const TypeInfo& type = catalog_.at(index);
     if (!lacks_host(type)) continue;
     if (worker.cut_backlog) losses.tells += remains.tells;
     if (!node_leaves_ && remains.states > 0) losses.states[type.name] += remains.states;

@@ -56,7 +56,7 @@ class WorkerDirectory {
   void reassign(EntityShard& shard, Worker& to);
   void unassign(EntityShard& shard);
   // For a drained shard that is about to move to another node.
-  void note_departure(const EntityShard& shard);
+  void note_departure(EntityShard& shard);
 
   [[nodiscard]] std::uint32_t time_left_ms(const Letter& letter) const;
   // Fails the asks that the worker has of a shard that stopped waiting for it, and logs that.

@@ -175,6 +175,16 @@ struct MovePatience {
   std::uint64_t blamed = 0;  // the turn that put off the last one
 };
 
+// What a shard would lose with its last host.
+struct Remains {
+  void add(const Remains& more) {
+    tells += more.tells;
+    states += more.states;
+  }
+
+  std::uint64_t tells = 0, states = 0;
+};
+
 struct EntityShard {
   // All but the first drain it. Then it moves to another node, changes its host on this one, or
   // ends with nowhere to go. An arriving one is not owned yet, and only loads its states.
@@ -213,6 +223,7 @@ struct EntityShard {
   DrainProgress progress;
   MovePatience patience;
   Time paused_since{};
+  Remains reported;            // by a worker that ran out of time, here or on a former owner
   Backend* backend = nullptr;  // null while the shard is not on this node
   Backlog* backlog = nullptr;
   DurableShard* durable = nullptr;  // once it has needed a lease

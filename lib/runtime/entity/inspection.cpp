@@ -70,13 +70,16 @@ bool is_from_handler(const Letter& letter) {
   return !letter.traits.outbox && (letter.message().flags & wire::kFlagFromEntity) != 0;
 }
 
-std::size_t queued_tells(const EntityShard& shard) {
-  std::size_t tells = 0;
+Remains unreported_in(const EntityShard& shard) {
+  Remains remains;
   for (const Cell::Owner& cell : shard.cells) {
     if (cell->work == nullptr) continue;
-    for (const Letter& letter : cell->work->mailbox) tells += is_plain_tell(letter) ? 1 : 0;
+    if (cell->work->state.saved()) ++remains.states;
+    if (shard.kind.durable != nullptr) continue;
+    for (const Letter& letter : cell->work->mailbox) remains.tells += is_plain_tell(letter) ? 1 : 0;
   }
-  return tells;
+  return {remains.tells - std::min(remains.tells, shard.reported.tells),
+          remains.states - std::min(remains.states, shard.reported.states)};
 }
 
 std::vector<ShardLoad> shard_loads(EntityTable& table, std::string_view only) {

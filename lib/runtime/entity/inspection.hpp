@@ -32,7 +32,7 @@ struct Awaited {
 Awaited awaited_in(const Work& work, Time now, Time until = kNever, bool with_client_asks = true);
 // Whether an entity has sent it, and not through its outbox.
 bool is_from_handler(const Letter& letter);
-std::size_t queued_tells(const EntityShard& shard);
+Remains unreported_in(const EntityShard& shard);
 struct EntityActivity {
   bool active = false;
   std::uint64_t queued = 0;   // messages

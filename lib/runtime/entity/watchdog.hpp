@@ -31,6 +31,7 @@ class Watchdog {
   void sweep();
   // From now on, messages without a host wait to move with their shard.
   void begin_leave() { leaving_ = true; }
+  [[nodiscard]] bool leaving() const { return leaving_; }
   // While another member leaves, its workers may be about to attach here.
   void set_peer_leaves(bool leaves) { peer_leaves_ = leaves; }
   [[nodiscard]] bool peer_leaves() const { return peer_leaves_; }

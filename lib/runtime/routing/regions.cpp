@@ -22,6 +22,12 @@ bool belongs(const Type& type, ShardId shard, std::string_view id) {
   return type.info->map().version == 0 || type.info->find_shard(id) == shard;
 }
 
+void note_handoff(EntityKind& kind, ShardId id, Remains reported) {
+  ++kind.totals.handoffs_in;
+  if (id.value < kind.shards.size() && kind.shards[id.value] != nullptr)
+    kind.shards[id.value]->reported = reported;
+}
+
 }  // namespace
 
 void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::Message& message,
@@ -61,10 +67,10 @@ void Regions::arrive(Type& type, ShardId id, std::uint64_t sender, const wire::M
     }
     case core::Region::Verdict::stale:
       context_.count(Count::stale_messages);
-      if (unowned_.rescue(type, message)) return;
+      if (rescue(type, id, parked)) return;
       return asks_.refuse(message, Errc::stale_owner, "overtaken by a newer route");
     case core::Region::Verdict::not_here:
-      if (unowned_.rescue(type, message)) return;
+      if (rescue(type, id, parked)) return;
       return asks_.refuse(message, Errc::stale_owner, "the shard is not on this node");
   }
 }
@@ -337,25 +343,33 @@ void Regions::carry_out_one(Type& type, ShardId id, core::RegionOutput& output) 
                    entities_.moves.restore(entities_of(type, id), std::move(o.entity));
                  },
                  [&](core::DeliverParked& o) { deliver_parked(type, id, o.message); },
-                 [&](core::FailParked& o) { fail_parked(type, o); },
-                 [&](core::DropEntities& o) {
-                   if (o.fenced) context_.count(Count::shards_fenced);
-                   context_.listener->log(
-                       o.fenced ? LogLevel::warn : LogLevel::debug,
-                       o.fenced ? "region.fenced" : "region.dropped",
-                       "type=" + type.name + " shard=" + std::to_string(id.value));
-                   unowned_.rescue(entities_of(type, id), o.fenced);
-                   entities_.moves.drop(entities_of(type, id), o.fenced);
-                 },
+                 [&](core::FailParked& o) { fail_parked(type, id, o); },
+                 [&](core::DropEntities& o) { drop_entities(type, id, o.fenced); },
              },
              output);
 }
 
-void Regions::fail_parked(const Type& type, const core::FailParked& failure) {
+void Regions::drop_entities(Type& type, ShardId id, bool fenced) {
+  if (fenced) context_.count(Count::shards_fenced);
+  context_.listener->log(fenced ? LogLevel::warn : LogLevel::debug,
+                         fenced ? "region.fenced" : "region.dropped",
+                         "type=" + type.name + " shard=" + std::to_string(id.value));
+  core::Region::Outputs outputs;
+  unowned_.rescue(entities_of(type, id), fenced, outputs);
+  entities_.moves.drop(entities_of(type, id), fenced);
+  if (!outputs.empty()) carry_out(type, id, outputs);
+}
+
+bool Regions::rescue(Type& type, ShardId id, const core::Parked& late) {
+  core::Region::Outputs outputs;
+  const bool rescued = unowned_.rescue(type, id, late, outputs);
+  if (!outputs.empty()) carry_out(type, id, outputs);
+  return rescued;
+}
+
+void Regions::fail_parked(Type& type, ShardId id, const core::FailParked& failure) {
   const core::Parked& parked = failure.message;
-  if (failure.code == Errc::stale_owner &&
-      unowned_.rescue(type, wire::own_envelope(parked.envelope).message))
-    return;
+  if (failure.code == Errc::stale_owner && rescue(type, id, parked)) return;
   asks_.refuse(parked.asker, parked.slot, failure.code, "");
 }
 
@@ -391,8 +405,10 @@ void Regions::pass_fence(Type& type, ShardId id, NodeKey to, const core::Passing
 }
 
 void Regions::send_item(Type& type, ShardId id, core::SendItem& send) {
+  const EntityShard* const shard = type.shards[id.value].entities;
   links_.send_stream(send.next, [&](std::string& envelope) {
-    write_stream_item(envelope, {type.name, id}, type.shard_count, send, context_);
+    write_stream_item(envelope, {type.name, id}, type.shard_count, send, context_,
+                      shard == nullptr ? Remains{} : shard->reported);
   });
   // Other shards may stop in the same pass: the next owner must not wait for them as well. Answers
   // of a strict owner leave at the end of the pass, and nothing may begin elsewhere before.
@@ -416,14 +432,15 @@ void Regions::on_stream_envelope(NodeKey from, const wire::Envelope& envelope) {
   if (type == nullptr || !shards_.grow(*type, id)) return;
   core::Region& region = type->shards[id.value].region;
   core::Region::Outputs outputs;
+  const bool owned = region.owns();
   if (envelope.kind == wire::Kind::stream_ack) {
     region.on_ack(from, input->generation);
   } else {
-    const bool owned = region.owns();
     region.on_item(from, input->generation, input->index, std::move(input->item), outputs);
-    if (!owned && region.owns()) ++entities_.table.kind(*type->info).totals.handoffs_in;
   }
+  const bool arrived = !owned && region.owns();
   carry_out(*type, id, outputs);
+  if (arrived) note_handoff(entities_.table.kind(*type->info), id, input->reported);
   release_to_drain(*type, id);
 }
 
@@ -468,6 +485,7 @@ void Regions::sweep_regions() {
     for (std::uint32_t i = 0; i < type.slots(); ++i) {
       if (type.shards[i].region.parked() == 0) continue;
       type.shards[i].region.expire(context_.now, outputs);
+      if (type.shards[i].region.keeps()) unowned_.review(type, ShardId{i}, outputs);
       carry_out(type, ShardId{i}, outputs);
       outputs.clear();
     }

@@ -99,7 +99,10 @@ class Regions {
   bool take_stopped();
   void begin(core::Region& region, const BeginHandoff& command, core::Region::Outputs& out);
   void carry_out_one(Type& type, ShardId id, core::RegionOutput& output);
-  void fail_parked(const Type& type, const core::FailParked& failure);
+  void drop_entities(Type& type, ShardId id, bool fenced);
+  // As UnownedTells::rescue.
+  bool rescue(Type& type, ShardId id, const core::Parked& late);
+  void fail_parked(Type& type, ShardId id, const core::FailParked& failure);
   void deliver_parked(Type& type, ShardId id, const core::Parked& parked);
   void send_item(Type& type, ShardId id, core::SendItem& send);
   void answer_coordinator(Type& type, ShardId id, const core::AnswerCoordinator& answer);

@@ -49,7 +49,9 @@ std::optional<StreamInput> read_fence(const wire::Envelope& envelope) {
 std::optional<StreamInput> read_end(const wire::Envelope& envelope) {
   wire::StreamEnd in;
   if (wire::decode(envelope, in) != Errc::ok) return std::nullopt;
-  return StreamInput{in.shard, 0, in.generation, in.index, core::StreamTail{}};
+  return StreamInput{in.shard,           0,
+                     in.generation,      in.index,
+                     core::StreamTail{}, {in.reported_tells, in.reported_states}};
 }
 
 // The time left shrinks while a message waits.
@@ -82,7 +84,7 @@ std::optional<StreamInput> read_stream_item(const wire::Envelope& envelope, Time
 }
 
 void write_stream_item(std::string& out, const ShardName& name, std::uint32_t shard_count,
-                       const core::SendItem& send, const DataContext& context) {
+                       const core::SendItem& send, const DataContext& context, Remains reported) {
   const Generation generation = send.generation;
   if (const auto* head = std::get_if<core::StreamHead>(&send.item)) {
     wire::StreamStart item{name, shard_count, generation, {}};
@@ -106,7 +108,9 @@ void write_stream_item(std::string& out, const ShardName& name, std::uint32_t sh
     item.fence.target = fence->target;
     wire::encode(out, item);
   } else {
-    wire::encode(out, wire::StreamEnd{name, generation, send.index, context.self()},
+    wire::encode(out,
+                 wire::StreamEnd{name, generation, send.index, context.self(), reported.tells,
+                                 reported.states},
                  wire::Kind::stream_end);
   }
 }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/region/region_types.hpp"
+#include "runtime/entity/entity_table.hpp"
 #include "runtime/shared/context.hpp"
 #include "wire/codec.hpp"
 
@@ -17,12 +18,13 @@ struct StreamInput {
   Generation generation;
   std::uint64_t index = 0;
   core::StreamItem item;
+  Remains reported{};  // with the tail
 };
 
 // Nothing if the envelope is malformed. Deadlines are counted from `now`.
 std::optional<StreamInput> read_stream_item(const wire::Envelope& envelope, Time now);
 
 void write_stream_item(std::string& out, const ShardName& name, std::uint32_t shard_count,
-                       const core::SendItem& send, const DataContext& context);
+                       const core::SendItem& send, const DataContext& context, Remains reported);
 
 }  // namespace shardbus::runtime

@@ -1,5 +1,6 @@
 #include "runtime/routing/unowned_tells.hpp"
 
+#include <algorithm>
 #include <set>
 
 namespace shardbus::runtime {
@@ -31,12 +32,39 @@ std::vector<std::string> UnownedTells::types_to_keep() {
   return {names.begin(), names.end()};
 }
 
-void UnownedTells::rescue(EntityShard& shard, bool fenced) {
+// Otherwise the coordinator would take them away again without asking.
+bool UnownedTells::may_get_shards_back() const {
+  const auto is_older = [this](NodeKey member) {
+    const auto& features = links_.at(member).features();
+    return features && !features->close;
+  };
+  return !entities_.watchdog.leaving() && std::ranges::none_of(links_.members(), is_older);
+}
+
+void UnownedTells::keep(Type& type, ShardId id, core::Parked tell, core::Region::Outputs& out) {
+  core::Region& region = type.shards[id.value].region;
+  if (!region.keeps()) kept_until_[{type.name, id}] = context_.now + context_.config.held_wait;
+  tell.room = std::make_shared<const ByteLease>(context_.parked_bytes, tell.envelope.size());
+  region.keep(std::move(tell), out);
+}
+
+void UnownedTells::rescue(EntityShard& shard, bool fenced, core::Region::Outputs& out) {
+  Type& type = shards_.types()[shard.kind.info->index];
+  Letters tells = entities_.moves.take_durable_tells(shard);
+  // They stay together, because one client may have sent both kinds.
+  const bool keeps =
+      type.shards[shard.id.value].region.may_keep() && may_get_shards_back() &&
+      tells.find([this](const Letter& one) { return !is_routed_here(one); }) != nullptr;
+  // A client's next tells take this node's route, whose fence then waits behind these.
+  core::Route& route = type.shards[shard.id.value].route;
+  if (keeps && route.via() == context_.self()) route.sent();
   std::vector<std::string> own;
-  for (Letters tells = entities_.moves.take_durable_tells(shard); !tells.empty();) {
+  while (!tells.empty()) {
     std::unique_ptr<Letter> tell = tells.pop();
-    if (!fenced && is_routed_here(*tell)) {
-      own.push_back(tell->kept.parked(shard.kind.info->name).envelope);
+    if (keeps && tell->message().method != InterruptedTells::kMethod) {
+      keep(type, shard.id, tell->kept.parked(type.name), out);
+    } else if (!fenced && is_routed_here(*tell)) {
+      own.push_back(tell->kept.parked(type.name).envelope);
     } else {
       entities_.calls.interrupted().add(tell->copy(), kLostOwner);
     }
@@ -45,14 +73,32 @@ void UnownedTells::rescue(EntityShard& shard, bool fenced) {
   held_.put_back(own);
 }
 
-// The notice of a dead letter is not rescued in turn, because a stale route would return it at
-// once.
-bool UnownedTells::rescue(const Type& type, const wire::Message& late) {
-  if (late.kind != wire::Kind::tell || !type.info->was_durable || late.method.starts_with('$'))
+bool UnownedTells::rescue(Type& type, ShardId id, const core::Parked& late,
+                          core::Region::Outputs& out) {
+  const wire::Message tell = wire::own_envelope(late.envelope).message;
+  const bool is_notice = tell.method == InterruptedTells::kMethod;
+  if (tell.kind != wire::Kind::tell || !type.info->was_durable ||
+      (tell.method.starts_with('$') && !is_notice))
     return false;
+  const core::Region& region = type.shards[id.value].region;
+  if (region.may_keep() && may_get_shards_back() &&
+      !QueueSize{region.parked(), context_.parked_bytes}.reaches(context_.tell_limit())) {
+    keep(type, id, late, out);
+    return true;
+  }
+  // The notice of a dead letter gets none in turn, because a stale route would return it at once.
+  if (is_notice) return false;
   entities_.calls.interrupted().add(
-      owned_message({type.name, late.id, late.method, late.payload, late.headers}), kLostOwner);
+      owned_message({type.name, tell.id, tell.method, tell.payload, tell.headers}), kLostOwner);
   return true;
+}
+
+void UnownedTells::review(Type& type, ShardId id, core::Region::Outputs& out) {
+  Shard& shard = type.shards[id.value];
+  const TableEntry entry{shard.route.owner(), shard.route.generation()};
+  shard.region.place_kept(links_.takes(entry.owner) ? entry : TableEntry{}, out);
+  if (!may_get_shards_back() || context_.now >= kept_until_.at({type.name, id}))
+    shard.region.give_up_kept(out);
 }
 
 }  // namespace shardbus::runtime

@@ -1,6 +1,7 @@
 // Looks after the tells to a durable type whose shard this node loses without a handoff.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -9,9 +10,9 @@
 
 namespace shardbus::runtime {
 
-// A tell that this node has routed waits again, ahead of its later ones. Any
-// other has its place among those of its sender only in its mailbox, so the node asks to keep the
-// shard. If the shard goes anyway, the tell becomes a dead letter.
+// A tell that this node has routed waits again, ahead of its later ones. Any other has its place
+// among those of its sender only here, so the node asks to keep the shard or to get it back. If
+// that is not possible, the tell becomes a dead letter.
 class UnownedTells {
  public:
   UnownedTells(DataContext& context, Links& links, ShardTable& shards, HeldQueues& held,
@@ -21,18 +22,23 @@ class UnownedTells {
   // For RegionReport::keeps. It searches the mailboxes, and updates TypeInfo::kept_for_tells.
   std::vector<std::string> types_to_keep();
   // Takes the tells out of a shard that is about to be dropped.
-  void rescue(EntityShard& shard, bool fenced);
+  void rescue(EntityShard& shard, bool fenced, core::Region::Outputs& out);
   // For a message that no entity has seen. False: it is no such tell, and has to be refused.
-  bool rescue(const Type& type, const wire::Message& late);
+  bool rescue(Type& type, ShardId id, const core::Parked& late, core::Region::Outputs& out);
+  // Call it regularly for a shard whose region keeps tells.
+  void review(Type& type, ShardId id, core::Region::Outputs& out);
 
  private:
   [[nodiscard]] bool is_routed_here(const Letter& tell) const;
+  [[nodiscard]] bool may_get_shards_back() const;
+  void keep(Type& type, ShardId id, core::Parked tell, core::Region::Outputs& out);
 
   DataContext& context_;
   Links& links_;
   ShardTable& shards_;
   HeldQueues& held_;
   EntityRuntime& entities_;
+  std::map<ShardName, Time> kept_until_;  // in case that no coordinator answers
 };
 
 }  // namespace shardbus::runtime

@@ -118,6 +118,10 @@ class RegionSubject {
     using Verdict = core::Region::Verdict;
     const Verdict verdict = region_.arrive(message.sender, message.generation);
     if (verdict == Verdict::park || verdict == Verdict::overflow) region_.park(message, out_);
+    if (!region_.may_keep()) return;
+    region_.keep(message, out_);
+    if (random_.below(4) == 0) region_.place_kept({any_node(), any_generation()}, out_);
+    if (random_.below(4) == 0) region_.give_up_kept(out_);
   }
 
   void continue_stream() {

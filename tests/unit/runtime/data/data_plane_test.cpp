@@ -230,27 +230,62 @@ TEST_F(DataPlaneTest, APatientSplitIsPutOffByALongHandler) {
   pass(node, [&] { executor.run(); });
 }
 
-TEST_F(DataPlaneTest, ADurableTellThatMissesItsOwnerBecomesADeadLetter) {
-  HostedType durable{"log", kShards};
-  durable.placement.persistence = Persistence::state;
-  connect();
-  pass(b_, [&] {
-    b_.own("log");
-    b_.plane->cluster().set_known_types({durable});
-    b_.owner("log", kNoNode, 2);
-  });
-  pass(a_, [&] {
-    a_.owner("log", key_of(2));
-    EXPECT_EQ(a_.plane->tell({"log", "id", "note", "late"}), Errc::ok);
-  });
-  exchange();
-  pass(b_, [&] { b_.owner("log", key_of(1), 3); });
-  ASSERT_EQ(b_.wire.link.size(), 1U);
-  const Envelopes sent({b_.wire.link.front().second});
-  const std::vector<wire::Envelope> tells = sent.of(wire::Kind::tell);
-  ASSERT_EQ(tells.size(), 1U);
-  EXPECT_EQ(tells.front().message.method, InterruptedTells::kMethod);
-  EXPECT_EQ(tells.front().message.payload, "late");
+// A tell of `a_` to a durable type has reached `b_` after the shard was taken from it.
+class LateTell : public DataPlaneTest {
+ protected:
+  LateTell() {
+    HostedType durable{"log", kShards};
+    durable.placement.persistence = Persistence::state;
+    connect();
+    pass(b_, [&] {
+      b_.own("log");
+      b_.plane->cluster().set_known_types({durable});
+      b_.owner("log", kNoNode, 2);
+    });
+    pass(a_, [&] {
+      a_.owner("log", key_of(2));
+      EXPECT_EQ(a_.plane->tell({"log", "id", "note", "late"}), Errc::ok);
+    });
+    exchange();
+  }
+  Envelopes sent_to_next_owner() {
+    b_.wire.link.clear();
+    later(200ms);
+    pass(b_, [&] { b_.owner("log", key_of(1), 3); });
+    std::vector<std::string> frames;
+    for (const auto& [to, frame] : b_.wire.link) frames.push_back(frame);
+    return Envelopes(frames);
+  }
+  void expect_dead_letter() {
+    pass(b_);
+    const Envelopes sent = sent_to_next_owner();
+    const std::vector<wire::Envelope> tells = sent.of(wire::Kind::tell);
+    ASSERT_EQ(tells.size(), 1U);
+    EXPECT_EQ(tells.front().message.method, InterruptedTells::kMethod);
+    EXPECT_EQ(tells.front().message.payload, "late");
+  }
+};
+
+TEST_F(LateTell, IsForwardedToTheNextOwner) {
+  const Envelopes sent = sent_to_next_owner();
+  EXPECT_EQ(sent.of(wire::Kind::stream_message).size(), 1U);
+  EXPECT_TRUE(sent.of(wire::Kind::tell).empty());
+}
+
+TEST_F(LateTell, BecomesADeadLetterIfNoCoordinatorAnswers) {
+  for (Duration waited{}; waited <= b_.plane->config().held_wait; waited += 500ms) {
+    later(500ms);
+    pass(a_);
+    pass(b_);
+    exchange();
+  }
+  expect_dead_letter();
+}
+
+TEST_F(LateTell, BecomesADeadLetterIfItsNodeLeaves) {
+  b_.plane->parts().entities.watchdog.begin_leave();
+  later(200ms);
+  expect_dead_letter();
 }
 
 // Neither a move nor a loss of the shard waits for what the pool has not begun, and the pool never
