@@ -201,8 +201,56 @@ def test_workers_that_run_out_of_time_together_count_all_that_they_leave(run):
         site.serve(1200, 0)
         site.gate.set()
         reports = list(pool.map(lambda worker: worker.stop(8), site.workers))
-    # A shard that moves at the last moment is in two reports.
-    assert sum(one.unhandled_tells for one in reports) >= 1200 - site.handled() > 0
+    assert sum(one.unhandled_tells for one in reports) == 1200 - site.handled() > 0
+    assert sum(one.lost_states.get("ping", 0) for one in reports) == len(site.counts)
+
+
+def test_a_busy_worker_that_gets_no_count_in_time_does_not_claim_success():
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS["one"])
+        site.pause = 0.05
+        site.serve(4000, 0)
+        stopped = pool.submit(site.workers[0].stop, 8)
+        wait_until(lambda: site.workers[0]._protocol.leaving)
+        site.gate.set()
+        wait_until(lambda: site.handled() > 40)
+        site["a"].pause()
+        assert stopped.result().cut_work
+
+
+def test_two_such_workers_of_one_node_count_each_tell_once():
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS["one"])
+        site.workers.append(site.worker(site["a"], [player(site, one) for one in OTHER]))
+        site.pause = 0.1
+        site.serve(1200, 0)
+        site.gate.set()
+        reports = list(pool.map(lambda worker: worker.stop(8), site.workers))
+    assert sum(one.unhandled_tells for one in reports) == 1200 - site.handled() > 0
+
+
+@pytest.mark.parametrize(("layout", "chains"), [
+    ("shared", 5), pytest.param("apart", 50, marks=pytest.mark.full)])
+def test_they_count_what_each_others_last_handlers_send(layout, chains):
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS[layout])
+        site.warm_up()
+        site.pause = 0.1
+        site.serve(chains, 10**9)
+        site.gate.set()
+        reports = list(pool.map(lambda worker: worker.stop(12), site.workers))
+    assert sum(one.unhandled_tells for one in reports) == chains
+
+
+@pytest.mark.full
+def test_they_count_the_tell_of_a_handler_that_ends_in_their_last_seconds():
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS["apart"])
+        site.warm_up()
+        site.serve(1, 1)
+        threading.Timer(9.4, site.gate.set).start()  # they begin no handler after 9 s
+        reports = list(pool.map(lambda worker: worker.stop(12), site.workers))
+    assert sum(one.unhandled_tells for one in reports) == sum(site.sent) - site.handled()
 
 
 @pytest.mark.full

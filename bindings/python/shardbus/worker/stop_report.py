@@ -25,11 +25,12 @@ class StopReport:
     undelivered_replies: int = 0  # no node has confirmed them, so some may still have arrived
     undelivered_tells: int = 0  # likewise
     unhandled_tells: int = 0  # to in-memory entities without another host; it had no time for them
+    uncounted: bool = False  # it was still getting work, and its node's count did not come in time
 
     @property
     def cut_work(self) -> bool:
         return bool(self.abandoned or self.undelivered_replies or self.undelivered_tells
-                    or self.unhandled_tells)
+                    or self.unhandled_tells or self.uncounted)
 
     @property
     def clean(self) -> bool:
@@ -48,6 +49,9 @@ class StopReport:
         if self.unhandled_tells:
             parts.append(f"left {self.unhandled_tells} tells unhandled that have no other host; "
                          "stop their senders first, give it more time, or start another worker")
+        if self.uncounted:
+            parts.append("may have left tells unhandled, which its node did not count in time; "
+                         "check the node's tells_dropped, and give it more time")
         if self.lost_states:
             counts = ", ".join(f"{count} of {name}" for name, count in self.lost_states.items())
             parts.append(f"lost in-memory states ({counts}); keep another worker running to take "
@@ -70,6 +74,7 @@ class Losses:
         self._queued: list[tuple[int, str]] = []  # of states: position in the outbox, and type
         self.without_host: dict[str, int] = {}  # states that the node could give to nobody
         self.unhandled_tells = 0
+        self.uncounted = False
         self._handlers: dict[Turn, str] = {}
         self._unsaved: set[Activation] = set()
 
@@ -97,4 +102,5 @@ class Losses:
         before = self._tells_lost_before
         return StopReport(tuple(sorted(self._handlers.values())), dict(states),
                           self._session.replies_cut,
-                          0 if before is None else self._tells.lost - before, self.unhandled_tells)
+                          0 if before is None else self._tells.lost - before, self.unhandled_tells,
+                          self.uncounted)

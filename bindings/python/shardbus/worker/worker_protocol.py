@@ -88,7 +88,7 @@ class WorkerProtocol(Handler):
         self.losses = Losses(self.session, worker.link.queue.tells)  # since it began to leave
         self.revoked = Revocations()
         self.test_time: datetime | None = None  # of a node that was started for testing
-        self._arrived = 0
+        self._arrived = self._arrived_before_stop = 0
         self._log_drops_at = 0.0
         # A session uses one of them, but handlers of an earlier session may still be running.
         self.shards = ShardDelivery(self, executor)
@@ -136,6 +136,7 @@ class WorkerProtocol(Handler):
             if losses is not None:
                 self.losses.without_host.update(losses.states)
                 self.losses.unhandled_tells = losses.tells
+                self.losses.uncounted = False
             self._node_has_all = True
             self.idle()
 
@@ -231,6 +232,8 @@ class WorkerProtocol(Handler):
         whole backlog could outlast the node's handoff_timeout, which would lose the state.
         """
         self._stops.append(left)
+        if not self.leaving:
+            self._arrived_before_stop = self._arrived
         self.leaving = True
         self.losses.begin()
         window = self.session.settings.credit[0]
@@ -251,6 +254,10 @@ class WorkerProtocol(Handler):
         names = [str(slot.activation) for mode in self._modes for slot in mode.busy]
         LOG.warning("the worker stops before it has given everything back; handlers run in: %s",
                     ", ".join(names) or "none")
+        # Only a last host gets new work during its stop.
+        self.losses.uncounted = (not self._node_has_all
+                                 and self._arrived > self._arrived_before_stop
+                                 and not all(kind.durable for kind in self.classes.values()))
         for mode in self._modes:
             mode.drop_all()
         self._end_stops()
