@@ -153,7 +153,7 @@ class Traffic:
         name, count = id_in(QUICK_SHARDS[1], f"{caller.name}-queued"), 0
         entity = caller.client.entity(type_name, name)
         for _ in self._paced([None]):
-            entity.enqueue("note", count := count + 1)
+            entity.enqueue("note", count := count + 1, TIMEOUT)
         wait_until(lambda: entity.ask("get")["highest"] == count, "the queue is empty", TIMEOUT)
         self._figures.tells.append((f"{type_name}/{name}", count, entity.ask("get")))
 
