@@ -68,6 +68,8 @@ func (s *socket) configure(own certificate, server string) error {
 	d := s.dealer
 	// Credit bounds both queues, and a full one can abort libzmq.
 	results := []error{d.SetSndhwm(0), d.SetRcvhwm(0), d.SetMaxmsgsize(2 << 20), d.SetIpv6(true)}
+	// A retry by libzmq would deliver the HELLO of an attempt that has already failed.
+	results = append(results, d.SetReconnectIvl(7*24*time.Hour))
 	if server != "" {
 		results = append(results, d.SetCurveServerkey(server), d.SetCurvePublickey(own.public),
 			d.SetCurveSecretkey(own.secret))

@@ -1,11 +1,16 @@
 """How long a socket may keep others waiting: its turn, and its end."""
 
+from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
 import zmq
+from ports import free_port
 from shardbus import clock
 from shardbus.session import dealer
+from shardbus.session.dialer import RECORD_PATIENCE
+from shardbus.session.poller import Poller
+from shardbus.session.resolver import Resolver
 from shardbus.session.session import Session, Settings
 
 
@@ -100,3 +105,44 @@ def test_only_a_node_that_has_greeted_us_is_waited_for_at_the_end(greeted):
     one._monitor = Closing()
     one.finish()
     assert socket.linger == (dealer.LINGER_MS if greeted else 0)
+
+
+def test_a_refused_attempt_does_not_greet_a_node_that_starts_later():
+    """That node would give work to a session that is about to be closed."""
+    address = f"tcp://127.0.0.1:{free_port()}"
+    session = Session(Settings("worker", 7, addresses=(address,)))
+    with zmq.Context() as context, context.socket(zmq.ROUTER) as node, closing(Poller()) as poller:
+        one = dealer.Dealer(context, poller, session, Resolver(lambda found: found()))
+        try:
+            one.rebuild_if_due(clock.now())
+            one.send()
+            while session.state == "greeting":
+                one.receive(poller.poll(None if poller.has_input() else 60))
+            node.bind(address)
+            assert not node.poll(500)  # by default, libzmq tries again within 200 ms
+            one.rebuild_if_due(session.rebuild_at)
+            one.send()
+            assert node.poll(60_000)
+        finally:
+            one.close(0)
+
+
+@pytest.mark.parametrize(("role", "stays"), [("worker", True), ("client", False)])
+def test_only_a_worker_waits_for_a_busy_node_that_has_its_hello(role, stays):
+    """That node will give it work, which would fail if it had gone on to the next record."""
+    with zmq.Context() as context, context.socket(zmq.ROUTER) as busy, closing(Poller()) as poller:
+        address = f"tcp://127.0.0.1:{busy.bind_to_random_port('tcp://127.0.0.1')}"
+        resolver = Resolver(lambda found: found())
+        resolver.lookup(address, 0).records.append(f"tcp://127.0.0.1:{free_port()}")
+        one = dealer.Dealer(context, poller, Session(Settings(role, 7, addresses=(address,))),
+                            resolver)
+        try:
+            one.rebuild_if_due(0)
+            first = one._socket
+            one.send()
+            assert busy.poll(60_000) and one._monitor.poll(60_000)
+            one.receive({one._monitor})
+            one.rebuild_if_due(RECORD_PATIENCE)
+            assert (one._socket is first) == stays
+        finally:
+            one.close(0)

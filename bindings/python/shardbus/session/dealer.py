@@ -24,6 +24,9 @@ MAX_MESSAGE_BYTES = 2 << 20
 TURN_SECONDS = 0.01  # of receiving, so that sending, timers and other sockets have their turn
 LAST_TURN_SECONDS = 1.0  # for what a connection that broke has left behind
 LINGER_MS = 1000
+# A retry by libzmq would deliver the HELLO of a failed attempt, and the node would give work to a
+# session that is about to be closed. An interval of -1 would also remove the endpoint.
+NO_REDIAL_MS = 7 * 86_400_000
 _DONTWAIT = int(zmq.DONTWAIT)  # an enum is slower
 # A connection ended, or an attempt to make one failed.
 BROKEN = zmq.EVENT_DISCONNECTED | zmq.EVENT_CLOSED | zmq.EVENT_CONNECT_RETRIED
@@ -148,6 +151,7 @@ class Dealer:
     def _connect(self, endpoint: str) -> bool:
         self._socket = self._context.socket(zmq.DEALER)
         self._socket.setsockopt(zmq.LINGER, LINGER_MS)
+        self._socket.setsockopt(zmq.RECONNECT_IVL, NO_REDIAL_MS)
         self._socket.setsockopt(zmq.MAXMSGSIZE, MAX_MESSAGE_BYTES)
         self._socket.setsockopt(zmq.RCVHWM, 0)
         self._socket.setsockopt(zmq.IPV6, "[" in endpoint)
@@ -205,8 +209,7 @@ class Dealer:
     def _take_events(self) -> bool:
         """Reads what happened to the connection; whether it broke or was refused.
 
-        libzmq reconnects by itself, which would hide that a session is over; without this, only
-        silence would show it, many seconds later.
+        Without this, only silence would show that a session is over, many seconds later.
         """
         broken = False
         while is_readable(self._monitor):
@@ -214,7 +217,8 @@ class Dealer:
             event = message["event"]
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 self._handshake.succeeded()
-                if not self._dialer.has_more_records:
+                # The node now gets the HELLO, and will give a worker entities to run.
+                if self.session.settings.role == "worker" or not self._dialer.has_more_records:
                     self._dialer.stay()
                 continue
             if event & FAILED and not broken:
