@@ -2,6 +2,7 @@
 
 import contextlib
 import socket
+from concurrent.futures import wait
 
 import msgpack
 import pytest
@@ -395,6 +396,17 @@ def test_a_last_host_reports_the_losses_of_a_session_that_it_asked_for_before_it
     scene.new.welcome()
     serve_last_call(scene.new, stopped, [GOODBYE, 0, None, {"t_none": 2}])
     assert scene.runner.call("lost", worker=scene.label)["lost"] == {"t_none": 2}
+
+
+def test_a_stop_awaits_the_answer_to_a_hello_after_a_crash(scene):
+    """The next node sends work as soon as it has the HELLO."""
+    scene.host()
+    scene.old.close()
+    scene.new.hello()
+    stopped = scene.stop()
+    assert not wait([stopped], 0.3).done
+    scene.new.welcome()
+    serve_last_call(scene.new, stopped)
 
 
 def test_two_stops_at_once_both_return(scene):

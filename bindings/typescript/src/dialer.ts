@@ -94,8 +94,7 @@ export class Dialer {
     this.#helloChanges = changes;
     this.#windingDown.notify();
     const session = this.#session;
-    // After a DRAIN, the next node is likely to have sent work in answer to the HELLO.
-    if (session?.state === "handshake" && !this.#followsDrain) session.leave(new ClosedError());
+    // A handshake goes on too, because the node sends work as soon as it has the HELLO.
     const isIdle = !session || session.state === "ended" || session.drained;
     if (!isIdle || this.#continues()) await this.#running;
   }

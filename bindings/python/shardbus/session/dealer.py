@@ -217,6 +217,7 @@ class Dealer:
             event = message["event"]
             if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
                 self._handshake.succeeded()
+                self.session.reached_node = True
                 # The node now gets the HELLO, and will give a worker entities to run.
                 if self.session.settings.role == "worker" or not self._dialer.has_more_records:
                     self._dialer.stay()

@@ -81,6 +81,7 @@ class Session(Channel):
         self.handler = handler or Handler()
         self.payload_limit = wire.PAYLOAD_BYTES
         self.rebuild_at = 0.0
+        self.reached_node = False  # on any attempt so far; the driver sets it
         self.closing: tuple = ()  # replaced as a whole: other threads read it
         self._more_records = False  # the address has some that were not tried yet
         self._rejections = Rejections(settings.addresses)
@@ -183,7 +184,8 @@ class Session(Channel):
         if self.owes_work and self.state == "closed":
             self.rebuild_at = now
         # The next node may already have the HELLO, and then gives us entities.
-        return self.state == "open" or self.owes_work or (self.state == "greeting" and self.moving)
+        awaits_welcome = self.state == "greeting" and (self.moving or self.reached_node)
+        return self.state == "open" or self.owes_work or awaits_welcome
 
     def take_back(self) -> list:
         """Gives the calls that were not sent, in order, and forgets them."""
