@@ -209,6 +209,8 @@ struct SessionLimits {
 };
 
 struct Welcome {
+  static constexpr std::uint32_t kDurableTypesMax = 1024;
+
   std::uint64_t session = 0;  // random, 53 bits
   NodeInfo node;              // the acceptor
   std::string cluster;
@@ -231,6 +233,7 @@ struct Welcome {
   bool close = false;
   bool enqueue = false;
   bool drop = false;
+  std::vector<std::string> durable_types{};  // only between nodes
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 

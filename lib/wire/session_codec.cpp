@@ -189,6 +189,9 @@ bool read_welcome_key(Cursor& in, std::string_view key, Welcome& out, WelcomeSee
     out.ping_ms = in.narrow<std::uint32_t>();
   } else if (key == "worker_lease_ms") {
     out.worker_lease_ms = in.narrow<std::uint32_t>();
+  } else if (key == "durable_types") {
+    read_list(in, Welcome::kDurableTypesMax, out.durable_types,
+              [&in](std::string& type) { read_type(in, type); });
   } else {
     return false;
   }
@@ -277,7 +280,8 @@ Errc decode(const Envelope& in, Hello& out) {
 void encode(std::string& out, const Welcome& welcome) {
   Writer to(out);
   to.envelope(Kind::welcome, 1);
-  to.map((welcome.worker_lease_ms == 0 ? 7U : 8U) + (welcome.lifecycle ? 1U : 0U));
+  to.map((welcome.worker_lease_ms == 0 ? 7U : 8U) + (welcome.lifecycle ? 1U : 0U) +
+         (welcome.durable_types.empty() ? 0U : 1U));
   to.str("session");
   to.uint(welcome.session);
   to.str("node");
@@ -293,6 +297,11 @@ void encode(std::string& out, const Welcome& welcome) {
   to.str("ping_ms");
   to.uint(welcome.ping_ms);
   if (welcome.lifecycle) write_features(to, welcome);
+  if (!welcome.durable_types.empty()) {
+    to.str("durable_types");
+    to.array(welcome.durable_types.size());
+    for (const std::string& type : welcome.durable_types) to.str(type);
+  }
   if (welcome.worker_lease_ms == 0) return;
   to.str("worker_lease_ms");
   to.uint(welcome.worker_lease_ms);

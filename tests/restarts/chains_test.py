@@ -205,6 +205,18 @@ def test_workers_that_run_out_of_time_together_count_all_that_they_leave(run):
     assert sum(one.lost_states.get("ping", 0) for one in reports) == len(site.counts)
 
 
+def test_workers_that_finish_in_time_together_report_each_state_once():
+    with Court() as site, ThreadPoolExecutor() as pool:
+        site.bring_up(LAYOUTS["one"])
+        site.workers.append(site.worker(site["a"], [player(site, name) for name in OTHER]))
+        site.pause = 0.1
+        site.serve(150, 0)
+        site.gate.set()
+        reports = list(pool.map(lambda worker: worker.stop(120), site.workers))
+    assert site.handled() == 150
+    assert sum(one.lost_states.get("ping", 0) for one in reports) == len(site.counts)
+
+
 def test_a_busy_worker_that_gets_no_count_in_time_does_not_claim_success():
     with Court() as site, ThreadPoolExecutor() as pool:
         site.bring_up(LAYOUTS["one"])

@@ -178,6 +178,9 @@ void add_session(Samples& samples) {
   samples.add("welcome", encoded(welcome));
   welcome.worker_lease_ms = 2500;
   samples.add("welcome: worker", encoded(welcome));
+  welcome.worker_lease_ms = 0;
+  welcome.durable_types = {"cart", "order"};
+  samples.add("welcome: node", encoded(welcome));
   const auto cluster_mismatch = static_cast<std::uint16_t>(Errc::cluster_mismatch);
   samples.add("reject", encoded(wire::Reject{cluster_mismatch, "theirs shop, yours shop2", 0}));
   samples.add("reject: try later",

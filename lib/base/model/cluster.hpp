@@ -108,6 +108,7 @@ struct HostedType {
   StoreContact contact = {};  // in a summary, only the timelines of the other members
   // In a summary, the lowest Workforce::history that another host has named. That has the highest.
   std::uint64_t oldest_history = 0;
+  bool member_leaves = false;  // in a summary, which then omits the workers of that other member
   friend bool operator==(const HostedType&, const HostedType&) = default;
 };
 

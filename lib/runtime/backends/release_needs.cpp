@@ -112,6 +112,9 @@ std::optional<Missing> ReleaseNeeds::missing_for(const Work& work, const Letter&
   const bool later =
       lack && (lack->later || lack->release.description->version > own->description->version);
   if (releases.runs_one_with(need) || later || (lack && is_kept)) return missing;
+  // A caller whose time is nearly up hears from the host instead, since that release may be gone.
+  if (lack && catalog_.expects_workers(type) && letter.kept.deadline() > context_.now + kGossipWait)
+    return missing;
   if (!lacks_method) return std::nullopt;
   const bool is_live = latest_with(releases, message.method) != nullptr;
   if (is_kept && is_live) return missing;

@@ -87,7 +87,8 @@ void ReleaseWaits::wait(Work& work, Letter* letter, const Missing& missing, std:
   work.hints.waits = missing.of_data ? Waits::for_version : Waits::for_method;
   note(work, missing);
   if (!missing.of_data) {
-    const bool yields = must_yield(work, *letter, missing, host, context_.now);
+    const bool yields = !catalog_.expects_workers(*work.shard->kind.info) &&
+                        must_yield(work, *letter, missing, host, context_.now);
     if (letter->traits.outbox || (yields && letter->kept.asker() != kNoNode)) {
       Letters one;
       one.push(work.mailbox.take(*letter));
@@ -110,9 +111,13 @@ void ReleaseWaits::note(const Work& work, const Missing& missing) {
   constexpr std::size_t kReasonsMax = 16, kEntitiesMax = 10'000;
   const TypeInfo& type = *work.shard->kind.info;
   OfType& waits = types_[type.index];
-  waits.shards[work.shard->id] = {missing.need, context_.now + kUnmetLasts};
+  Unmet& unmet = waits.shards[work.shard->id];
+  unmet = {missing.need, context_.now + kUnmetLasts, std::min(unmet.since, context_.now)};
   forget_outdated(waits, *type.releases);
-  if (missing.hopeless ||
+  // Operators need not act while the shard is on its way to such a host.
+  const bool may_move = type.releases->runs_one_with(missing.need) &&
+                        context_.now - unmet.since < context_.config.handoff_timeout;
+  if (missing.hopeless || may_move ||
       (waits.reasons.size() >= kReasonsMax && !waits.reasons.contains(missing.what)))
     return;
   Waiting& waiting = waits.reasons[missing.what];

@@ -35,6 +35,7 @@ class ReleaseWaits {
   struct Unmet {
     Need need;
     Time until;
+    Time since = kNever;
   };
   struct OfType {
     std::map<ShardId, Unmet> shards;

@@ -89,7 +89,8 @@ void StoppingWorkers::find_last_types(Worker& worker, Stop& stop) {
     if (stop.hurries) continue;
     question.upstream.push_back(type.name);
     // A later tell to a durable type waits for the next worker.
-    question.awaits_callers |= stop.finish_by != kNever && !type.was_durable;
+    question.awaits_callers |=
+        stop.finish_by != kNever && !context_.durable_types.contains(type.name);
   }
   stop.detector->ask(std::move(question));
 }
@@ -166,7 +167,9 @@ void StoppingWorkers::serve(Worker& worker, Stop& stop) {
 // The last handlers and hooks of other hosts may still send some. A leaving node counts them
 // itself.
 bool StoppingWorkers::must_count(Worker& worker, Stop& stop) {
-  const auto is_durable = [this](std::uint32_t type) { return catalog_.at(type).was_durable; };
+  const auto is_durable = [this](std::uint32_t type) {
+    return context_.durable_types.contains(catalog_.at(type).name);
+  };
   if (workers_.node_leaves() || std::ranges::all_of(worker.last_of, is_durable)) return false;
   if (worker.out_of_time == kNever) {
     worker.out_of_time = context_.now;

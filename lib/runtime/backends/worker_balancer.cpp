@@ -68,9 +68,14 @@ bool WorkerBalancer::is_spare(const Worker& worker) {
   const auto crowded = [&](std::uint32_t index) {
     const TypeInfo& type = catalog_.at(index);
     const HostedType* const others = catalog_.known(type.name);
+    // No node announces a worker while it moves, so calls that need its release would fail.
+    const auto is_alike = [&](const Worker* other) {
+      return other != &worker && other->profiles.at(index) == worker.profiles.at(index);
+    };
     return others != nullptr && type.placement.rebalance.enabled &&
            placement::has_spare_worker(type.workers.count, others->hosts_elsewhere,
-                                       worker.process.addresses);
+                                       worker.process.addresses) &&
+           std::ranges::any_of(workers_.hosts_of(type), is_alike);
   };
   return !worker.leaving && !worker.stops && !worker.types.empty() &&
          std::ranges::all_of(worker.types, crowded);

@@ -275,7 +275,7 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
     if (!lacks_host(*shard->kind.info) || shard->mode == EntityShard::Mode::arriving) continue;
     const Remains remains = unreported_in(*shard);
     by_type[shard->kind.info->index].add(remains);
-    if (worker.out_of_time != kNever) shard->reported.add(remains);
+    shard->reported.add({worker.cut_backlog ? remains.tells : 0, remains.states});
   }
   for (const auto& [index, remains] : by_type) {
     const TypeInfo& type = catalog_.at(index);

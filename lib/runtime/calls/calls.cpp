@@ -275,6 +275,15 @@ std::optional<Caller> Calls::take_back(std::uint64_t slot, NodeKey worker) {
   return caller;
 }
 
+std::size_t Calls::awaited_at_workers(std::uint64_t shard) const {
+  const auto is_awaited = [&](const Asks::Ask& ask) {
+    const Call* const call = ask.origin.call;
+    return call != nullptr && call->shard == shard && ask.target != context_.self() &&
+           !call->is_tell && !call->from_outbox && call->caller.deadline > context_.now;
+  };
+  return asks_.slots().find_all(is_awaited).size();
+}
+
 std::set<std::string> Calls::fail_assigned(std::optional<NodeKey> worker,
                                            std::optional<std::uint64_t> shard,
                                            std::string_view text) {

@@ -58,6 +58,8 @@ class Calls {
                                       std::optional<std::uint64_t> shard, std::string_view text);
   // The caller's deadline has passed, so it gets no answer from here.
   void on_expired(const Caller& caller) { asks_.stop_timing(caller.address); }
+  // How many replies the workers of the shard owe to callers that are still waiting.
+  [[nodiscard]] std::size_t awaited_at_workers(std::uint64_t shard) const;
   [[nodiscard]] InterruptedTells& interrupted() { return interrupted_; }
 
  private:

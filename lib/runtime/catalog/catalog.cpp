@@ -105,6 +105,11 @@ std::string_view differing_option(const EntityType& first, const EntityType& sec
   return behaviour_of(first) == behaviour_of(second) ? "" : "storage options";
 }
 
+Catalog::Catalog(DataContext& context) : context_(context) {
+  if (const std::shared_ptr<Store>& store = context.config.store.custom)
+    context.durable_types.presume(store->describe().types);
+}
+
 TypeInfo* Catalog::add(std::string_view name, std::uint32_t shard_count) {
   if (!has_room(shard_count)) return nullptr;
   shards_ += shard_count;
@@ -228,10 +233,17 @@ void Catalog::note_others(TypeInfo& type) {
   TypeReleases& releases = releases_[type.name];
   type.announced = others != nullptr;
   if (type.hosted() || others != nullptr) {
+    ExpectedReleases& expected = expected_[type.name];
+    if (others != nullptr && others->member_leaves) {
+      for (const Profile& one : releases.running()) expected.expect(one.release, context_.now);
+    } else {
+      expected.await_until(context_.now + context_.config.unknown_type_wait);
+    }
     type.kept_for_tells = false;
-    type.was_durable =
+    const bool durable =
         (type.hosted() ? type.placement : others->placement).persistence != Persistence::none;
-    if (releases.set_durable(type.was_durable && context_.config.store.custom != nullptr))
+    context_.durable_types.on_hosted(type.name, durable);
+    if (releases.set_durable(durable && context_.config.store.custom != nullptr))
       release_news_.insert(type.name);
   }
   TypeReleases::Others heard;
@@ -244,6 +256,19 @@ void Catalog::note_hosts(TypeInfo& type, std::vector<release::DescriptionPtr> de
   note_others(type);
   if (releases_[type.name].set_own(type.workers.profiles, std::move(descriptions), wall_ms()))
     release_news_.insert(type.name);
+}
+
+void Catalog::presume_releases(const std::string& type, TypeReleases::Stored stored) {
+  for (const release::Release& one : stored.history.releases()) {
+    if (!one.retired) expected_[type].expect(one.description->digest, context_.now);
+  }
+  change_releases(type).set_stored(std::move(stored), false);
+}
+
+bool Catalog::expects_workers(const TypeInfo& type) const {
+  const auto found = expected_.find(type.name);
+  return !type.local && found != expected_.end() &&
+         found->second.any_absent(*type.releases, context_.now);
 }
 
 bool Catalog::set_stored_releases(const std::string& type, TypeReleases::Stored stored) {

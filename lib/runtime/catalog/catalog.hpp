@@ -12,6 +12,7 @@
 #include "base/hash.hpp"
 #include "base/model/behaviour.hpp"
 #include "base/model/partition.hpp"
+#include "runtime/catalog/expected_releases.hpp"
 #include "runtime/catalog/type_releases.hpp"
 #include "runtime/shared/context.hpp"
 #include "shardbus/entity.hpp"
@@ -52,7 +53,6 @@ struct TypeInfo {
   PlacementSettings placement{};                   // meaningful while it is hosted
   bool local = false;                              // hosted by this process
   bool attached = false;                           // hosted by workers of this node
-  bool was_durable = false;                        // when a member last hosted it
   bool owned_elsewhere = false;                    // another node has some of its shards
   bool announced = false;                          // some member says that it hosts the type
   bool kept_for_tells = false;                     // nobody hosts it, but its shards stay here
@@ -80,7 +80,7 @@ std::string_view differing_option(const EntityType& first, const EntityType& sec
 
 class Catalog {
  public:
-  explicit Catalog(DataContext& context) : context_(context) {}
+  explicit Catalog(DataContext& context);
 
   // For a new name; addresses are stable. Null: too many types, or shards in all.
   TypeInfo* add(std::string_view name, std::uint32_t shard_count);
@@ -119,9 +119,9 @@ class Catalog {
     return releases_[type];
   }
   // For what the node has read at its start. It refuses hosts, but is read again before any serves.
-  void presume_releases(const std::string& type, TypeReleases::Stored stored) {
-    change_releases(type).set_stored(std::move(stored), false);
-  }
+  void presume_releases(const std::string& type, TypeReleases::Stored stored);
+  // Whether a release that does not run may only be reconnecting after the stop of its node.
+  [[nodiscard]] bool expects_workers(const TypeInfo& type) const;
   // Returns whether that has changed anything.
   bool set_stored_releases(const std::string& type, TypeReleases::Stored stored);
   void begin_reading_releases(const std::string& type) { releases_[type].begin_read(); }
@@ -178,6 +178,7 @@ class Catalog {
   std::uint32_t shards_ = 0;
   std::uint64_t news_ = 0, release_changes_ = 0;
   std::map<std::string, TypeReleases, std::less<>> releases_;
+  std::map<std::string, ExpectedReleases> expected_;
   std::set<std::string> release_news_;
   std::vector<HostedType> known_types_;
 };

@@ -56,11 +56,15 @@ void KnownTypes::summarise_others(HostedType& type) const {
   type.workers = {};
   type.contact = {};
   type.oldest_history = 0;
+  type.member_leaves = false;
   for (const Member& member : roster_.set().members) {
     const Digest* const heard = directory_.digest_of(member.node.key);
-    if (member.node.key == context_.self || heard == nullptr || heard->leaving ||
-        member.state != MemberState::up || !has_role(heard->traits, type.placement.role))
+    if (member.node.key == context_.self || heard == nullptr ||
+        !has_role(heard->traits, type.placement.role))
       continue;
+    type.member_leaves |=
+        member.state < MemberState::down && (heard->leaving || member.state > MemberState::up);
+    if (heard->leaving || member.state != MemberState::up) continue;
     const HostedType* const hosted = find_hosted(heard->hosts, type.name);
     // A node that runs the type itself, or does not count its workers, needs no more of them.
     const std::uint32_t count = hosted == nullptr ? 0 : hosted->workers.count;

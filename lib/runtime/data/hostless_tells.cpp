@@ -28,7 +28,7 @@ void HostlessTells::step(Time deadline) {
     give_up();
   } else if (parts_.standing.all_leave && !is_full()) {
     // No shard gets an owner now, and a full buffer would keep its senders from closing.
-    parts_.held.give_up_durable_tells(
+    take_from_buffers(
         [this](std::string_view type) { return parts_.catalog.known(type) == nullptr; });
   }
   letters_->step();
@@ -61,10 +61,25 @@ void HostlessTells::begin() {
 void HostlessTells::give_up() {
   if (letters_ == nullptr || is_full()) return;
   take_from_mailboxes();  // those are older than any in a buffer
-  parts_.held.give_up_durable_tells([this](std::string_view name) {
+  take_from_buffers([this](std::string_view name) {
     const TypeInfo* const type = parts_.catalog.find(name);
     return (type == nullptr || !type->hosted()) && !parts_.catalog.hosted_elsewhere(name);
   });
+}
+
+// What a former owner keeps is older than what waits for a route.
+void HostlessTells::take_from_buffers(const std::function<bool(std::string_view)>& of_type) {
+  const bool no_owner_follows = parts_.standing.handed_over && !parts_.standing.gets_owners();
+  for (Type& type : parts_.shards.types()) {
+    if (parts_.regions.unowned().kept() == 0) break;
+    for (std::uint32_t i = 0; i < type.slots(); ++i) {
+      if (!type.shards[i].region.keeps() || !(no_owner_follows || of_type(type.name))) continue;
+      core::Region::Outputs outputs;
+      type.shards[i].region.give_up_kept(outputs);
+      parts_.regions.carry_out(type, ShardId{i}, outputs);
+    }
+  }
+  parts_.held.give_up_durable_tells(of_type);
 }
 
 void HostlessTells::take_from_mailboxes() {

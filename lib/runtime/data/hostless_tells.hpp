@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <string_view>
 
 #include "base/time.hpp"
 
@@ -37,6 +39,7 @@ class HostlessTells {
  private:
   void begin();
   void take_from_mailboxes();
+  void take_from_buffers(const std::function<bool(std::string_view)>& of_type);
 
   DataParts& parts_;
   Time waits_until_ = kNever;

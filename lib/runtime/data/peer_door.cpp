@@ -363,6 +363,7 @@ void PeerDoor::welcome(std::uint32_t connection, const Session& session) {
   answer.lifecycle = answer.transfer = true;
   answer.pressure = session.takes_reports;
   answer.close = session.close;
+  if (session.close) answer.durable_types = context_.durable_types.names();
   answer.node = context_.config.self;
   answer.cluster = context_.config.cluster;
   answer.cluster_id = context_.cluster_id;

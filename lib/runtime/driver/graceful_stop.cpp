@@ -44,6 +44,15 @@ bool buffers_messages(DataParts& parts) {
          });
 }
 
+std::uint64_t kept_in_regions(DataParts& parts) {
+  std::uint64_t tells = 0;
+  for (const Type& type : parts.shards.types()) {
+    for (const Shard& shard : type.shards)
+      tells += shard.region.keeps() ? shard.region.parked() : 0;
+  }
+  return tells;
+}
+
 // The node needs waves only if it has shards that would end with it.
 WorkProbe question_of_node(DataParts& parts) {
   // Shards that are still here by then may have no node that can take them after all.
@@ -57,8 +66,8 @@ WorkProbe question_of_node(DataParts& parts) {
     question.in_wave = true;
     if (!type.info->hosted() && !parts.remote.last_workers().may_return()) continue;
     question.upstream.push_back(type.name);
-    question.awaits_callers |=
-        parts.entities.deadlines.patient_until() != kNever && !type.info->was_durable;
+    question.awaits_callers |= parts.entities.deadlines.patient_until() != kNever &&
+                               !parts.context.durable_types.contains(type.name);
   }
   return question;
 }
@@ -90,6 +99,7 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   if (asks_until_ == kNever) {
     asks_until_ = now;
     earlier_fault_ = parts.entities.faults.last_serial();
+    earlier_cut_asks_ = parts.entities.faults.asks_cut();
     earlier_lost_tells_ = parts.entities.faults.lost_tells();
   }
   deadline_ = std::min(deadline_, deadline);
@@ -108,6 +118,20 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   return progress_;
 }
 
+// Steady callers may never leave the node idle, so their last calls get the second half of the
+// time. The work from before the stop, and the messages that it has sent, keep their clients until
+// the end.
+bool GracefulStop::has_only_later_work(DataPlane& plane) {
+  DataParts& parts = plane.parts();
+  const Time now = parts.context.now;
+  if (deadline_ == kNever || has_input_) return false;
+  const EntityTable& table = parts.entities.table;
+  if (backlog_ended_ == kNever && !has_work_queued_by(table, asks_until_, now))
+    backlog_ended_ = now;
+  return backlog_ended_ != kNever && now - asks_until_ >= deadline_ - now &&
+         !has_handlers_calls_queued_by(table, backlog_ended_);
+}
+
 void GracefulStop::hand_over(DataPlane& plane) {
   DataParts& parts = plane.parts();
   if (parts.standing.alone) progress_.senders = std::max(progress_.senders, Senders::handlers);
@@ -122,7 +146,7 @@ void GracefulStop::hand_over(DataPlane& plane) {
   // The last clients go only when the work is done, because a handler may be using one of them.
   if (parts.standing.others_stay) {
     parts.session_closer.drain(DrainScope::mobile_clients, parts.standing);
-  } else if (!busy && !needs_worker) {
+  } else if ((!busy || has_only_later_work(plane)) && !needs_worker) {
     parts.session_closer.drain(DrainScope::clients, parts.standing);
   }
   const bool arriving = parts.sessions.scope() >= DrainScope::clients && !calls_ended_;
@@ -199,6 +223,16 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   return parts.storage && !parts.storage->closed() ? "its store" : "";
 }
 
+// A sender that has sent FIN before their shard had an owner goes there as soon as it gets DONE.
+bool GracefulStop::kept_tells_arrived(DataPlane& plane) {
+  DataParts& parts = plane.parts();
+  const std::uint64_t kept = parts.regions.unowned().kept();
+  if (kept == 0 || !parts.standing.gets_owners()) return true;
+  if (std::exchange(kept_tells_, kept) != kept) barrier_ = parts.barrier.request();
+  parts.barrier.tick();
+  return parts.barrier.passed(barrier_);
+}
+
 std::string_view GracefulStop::close(DataPlane& plane) {
   DataParts& parts = plane.parts();
   progress_.senders = std::max(progress_.senders, Senders::handlers);
@@ -223,6 +257,7 @@ std::string_view GracefulStop::close(DataPlane& plane) {
   // The peers on its own side of a split still take it for an owner, and so would send no FIN.
   if (!parts.standing.expelled && !parts.peer_closer.drain(left))
     return "other nodes to stop calling through it";
+  if (!kept_tells_arrived(plane)) return "new owners to confirm its forwarded tells";
   progress_.stage = StopStage::none;
   if (!left) return "its removal from the member set";
   parts.sessions.end_calls();
@@ -258,19 +293,21 @@ Status GracefulStop::outcome(DataPlane& plane) const {
     add("the others removed this node as failed during its handoff; check its network");
   const MoveFaults& faults = parts.entities.faults;
   const std::uint64_t unhandled = plane.inspect().owed(asks_until_) + unroutable_tells_ +
-                                  parts.hostless.unstored() + faults.lost_tells() -
-                                  earlier_lost_tells_;
+                                  kept_in_regions(parts) + parts.hostless.unstored() +
+                                  faults.lost_tells() - earlier_lost_tells_;
   if (unhandled > 0) {
     add(std::to_string(unhandled) + " of the accepted messages went unhandled: keep a host of " +
         "their types running until they are handled, or allow more time");
   }
   if (const std::uint64_t kept = parts.hostless.stored(); kept > 0) {
     add(std::to_string(kept) + " of the accepted tells had no worker, and are dead letters: " +
-        "start one, and run `shardbusctl dead-letters --redeliver-all` for their type");
+        "run `shardbusctl dead-letters --redeliver-all` for their type once it has one");
   }
-  const std::size_t unanswered =
+  const std::size_t open =
       parts.asks.slots().find_all([&](const auto& ask) { return is_awaited(parts, ask); }).size();
-  if (unanswered > 0 && !waits_for_.empty()) {
+  const std::uint64_t unanswered =
+      (waits_for_.empty() ? 0 : open) + faults.asks_cut() - earlier_cut_asks_;
+  if (unanswered > 0) {
     add(std::to_string(unanswered) +
         " of the accepted asks went unanswered: allow as much time as the longest ask");
   }

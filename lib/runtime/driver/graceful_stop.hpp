@@ -49,21 +49,25 @@ class GracefulStop {
   StopStage stage_when_idle(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);
   std::string_view finish_work(DataPlane& plane);
+  bool has_only_later_work(DataPlane& plane);
+  bool kept_tells_arrived(DataPlane& plane);
   std::string_view close(DataPlane& plane);
   void give_up(DataPlane& plane) const;
 
   Progress progress_;
   std::string_view waits_for_ = "the handoff of its shards";
   Time deadline_ = kNever;
-  Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
+  Time backlog_ended_ = kNever;  // when the work from before the stop was found done
+  Time asks_until_ = kNever;     // later asks do not keep shards here; kNever: not begun
   std::shared_ptr<core::TerminationDetector> detector_ =
       std::make_shared<core::TerminationDetector>();
   bool calls_ended_ = false, outbox_settled_ = false, expects_hooks_ = false;
   bool was_idle_ = false, has_input_ = false;
   std::optional<std::set<std::uint64_t>> own_asks_;  // the slots that the stop waits for
   // Losses from before the stop are not its outcome.
-  std::uint64_t earlier_fault_ = 0, earlier_lost_tells_ = 0;
+  std::uint64_t earlier_fault_ = 0, earlier_lost_tells_ = 0, earlier_cut_asks_ = 0;
   std::uint64_t unroutable_tells_ = 0;
+  std::uint64_t kept_tells_ = 0, barrier_ = 0;  // that round of the barrier follows so many
 };
 
 }  // namespace shardbus::runtime

@@ -21,6 +21,7 @@ class DrainDeadlines {
   [[nodiscard]] Time cutoff() const { return cutoff_; }
   // When the node stops waiting for work that may never end, so that hooks and states get time.
   [[nodiscard]] Time patient_until() const { return patient_until_; }
+  [[nodiscard]] bool out_of_time() const { return context_.now >= patient_until_; }
   // How much of a stop's `time` that leaves for them.
   [[nodiscard]] static Duration reserve_of(Duration time);
 

@@ -58,7 +58,8 @@ struct EntityRuntime {
                       {table, activations, calls, turns, traffic, dispatcher, shedder, replies}};
   CallCycles cycles;
   Admission admission;
-  ShardMoves moves{context, {table, activations, turns, scheduler, outputs, faults, deadlines}};
+  ShardMoves moves{context,
+                   {table, activations, turns, scheduler, outputs, faults, deadlines, calls}};
   Watchdog watchdog{context, {table, activations, turns, cycles, moves, dispatcher, shedder}};
 };
 

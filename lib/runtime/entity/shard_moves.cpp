@@ -1,6 +1,7 @@
 #include "runtime/entity/shard_moves.hpp"
 
 #include "base/raised.hpp"
+#include "runtime/entity/inspection.hpp"
 #include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::runtime {
@@ -289,8 +290,18 @@ void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
   parts_.turns.abandon(work, old, why, host);
 }
 
+void ShardMoves::count_started_asks(EntityShard& shard) {
+  if (!shard.local()) parts_.faults.cut_asks(parts_.calls.awaited_at_workers(shard.key()));
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work == nullptr) continue;
+    for (const std::shared_ptr<Turn>& turn : cell->work->turns)
+      parts_.faults.cut_asks(callers_of(shard, turn->letters, context_.now));
+  }
+}
+
 void ShardMoves::force(EntityShard& shard) {
   cancel_unstarted(shard);
+  count_started_asks(shard);
   if (shard.local()) shard.gate->close();
   shard.backend->detach(shard, Backend::Ending::timed_out);
   for (Cell* const cell : cells_of(shard)) {
@@ -333,6 +344,8 @@ void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
   for (Cell* const cell : cells_of(shard)) {
     if (cell->work == nullptr) continue;
     parts_.faults.lose_tells(cell->work->mailbox);
+    if (parts_.deadlines.out_of_time())
+      parts_.faults.cut_asks(callers_of(shard, cell->work->mailbox, context_.now));
     for (Letters letters = std::move(cell->work->mailbox); !letters.empty();) {
       parts_.turns.refuse(letters.pop(), ReplyView::of(error));
     }
@@ -388,6 +401,7 @@ void ShardMoves::discard_all(EntityShard& shard, Backend::Ending ending, std::st
   if (shard.local() && (shard.strict || shard.turns > 0 || parts_.table.pooled())) {
     shard.gate->close();
   }
+  if (parts_.deadlines.out_of_time()) count_started_asks(shard);
   shard.backend->detach(shard, ending);
   refuse_queued(shard, why);
   discard_entities(shard, kMovedWhileRunning);

@@ -33,6 +33,7 @@ class ShardMoves {
     Outputs& outputs;
     MoveFaults& faults;
     DrainDeadlines& deadlines;
+    Calls& calls;
   };
   ShardMoves(DataContext& context, Parts parts)
       : context_(context), parts_(parts), lost_(context) {}
@@ -100,6 +101,7 @@ class ShardMoves {
   void discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why);
   void discard_entities(EntityShard& shard, std::string_view why);
   void close(EntityShard& shard);
+  void count_started_asks(EntityShard& shard);
   void refuse_queued(EntityShard& shard, std::string_view why);
   void lose_saved(EntityShard& shard);
   void release_dormant(EntityShard& shard);

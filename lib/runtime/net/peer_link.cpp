@@ -191,6 +191,7 @@ void PeerLink::on_welcome(const wire::Welcome& welcome) {
   session_ = welcome.session;
   ++handshakes_;
   features_ = {welcome.lifecycle, welcome.transfer, welcome.close};
+  context_.durable_types.presume(welcome.durable_types);
   window_ = granted_ = streams_end_ = welcome.credit.bytes;
   sequence_ = 0;
   // Streams start again ahead of their newer items that waited here: behind a gap the receiver

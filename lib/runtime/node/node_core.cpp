@@ -214,7 +214,8 @@ Status NodeCore::open() {
   // Started again after a crash, it would make a second cluster beside the nodes that joined it.
   if (control.seeds.empty()) {
     log_.write(LogLevel::info, "join.no_seeds",
-               "no seeds but this node: founds a cluster of its own; give every node the same "
+               "no seeds but this node: founds a cluster of its own; if others will join, give "
+               "every node the same "
                "seeds, two or more, to be able to restart this one");
   }
   control_ = std::make_unique<ControlLoop>(context_, std::move(*gossip), *link_, log_, readiness_,

@@ -132,13 +132,13 @@ void HeldQueues::expire_held() {
       return true;
     });
   };
-  for (auto& [name, queue] : unknown_) take(queue, false, !queue.empty() && was_hosted(name));
+  for (auto& [name, queue] : unknown_) take(queue, false, !queue.empty() && was_durable(name));
   std::erase_if(unknown_, [](const auto& entry) { return entry.second.empty(); });
   for (Type& type : shards_.types()) {
     for (Shard& shard : type.shards) {
       // A fence waits behind all earlier messages, however long those take.
       if (!shard.held.empty())
-        take(shard.held, shard.route.fence_id() != 0, type.info->was_durable);
+        take(shard.held, shard.route.fence_id() != 0, was_durable(type.name));
     }
   }
   end(over);
@@ -146,7 +146,8 @@ void HeldQueues::expire_held() {
 
 std::size_t HeldQueues::tells(bool with_unknown_types) const {
   return static_cast<std::size_t>(std::ranges::count_if(messages(), [&](const wire::Message& one) {
-    return one.kind == wire::Kind::tell && (with_unknown_types || !unknown_.contains(one.type));
+    return one.kind == wire::Kind::tell && (with_unknown_types || !unknown_.contains(one.type) ||
+                                            context_.durable_types.contains(one.type));
   }));
 }
 
@@ -237,15 +238,13 @@ void HeldQueues::drop_tells_for_unknown_types() {
   expire_held();
 }
 
-bool HeldQueues::was_hosted(const std::string& type) {
-  const std::shared_ptr<Store>& store = context_.config.store.custom;
-  return shards_.find_type(type) != nullptr ||
-         (store != nullptr && std::ranges::count(store->describe().types, type) > 0);
-}
-
 bool HeldQueues::was_durable(const std::string& type) {
-  const Type* const known = shards_.find_type(type);
-  return known != nullptr ? known->info->was_durable : was_hosted(type);
+  DurableTypes& known = context_.durable_types;
+  // An added database lists its types only once it has been reached.
+  const std::shared_ptr<Store>& store = context_.config.store.custom;
+  if (store != nullptr && !known.contains(type) && shards_.find_type(type) == nullptr)
+    known.presume(store->describe().types);
+  return known.contains(type);
 }
 
 void HeldQueues::end(const std::vector<HeldMessage>& over) {
@@ -255,7 +254,8 @@ void HeldQueues::end(const std::vector<HeldMessage>& over) {
     const bool may_be_kept =
         keeper_ && envelope.kind == wire::Kind::tell && held.ends_in != Errc::invalid_argument;
     if (may_be_kept && was_durable(type) && keeper_(envelope.message)) continue;
-    const bool unhosted = held.ends_in == Errc::no_such_type && was_hosted(type);
+    const bool unhosted = held.ends_in == Errc::no_such_type &&
+                          (shards_.find_type(type) != nullptr || was_durable(type));
     const Status error = unhosted ? no_worker_hosts(type) : Status(held.ends_in, type);
     if (held.slot == 0) {
       if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, error.code(), error.text());

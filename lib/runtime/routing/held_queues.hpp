@@ -41,6 +41,8 @@ class HeldQueues {
   // From now on, a tell to a durable type is dropped only if `keeper` returns false for it.
   using Keeper = std::function<bool(const wire::Message&)>;
   void keep_durable_tells(Keeper keeper) { keeper_ = std::move(keeper); }
+  // For one that has waited elsewhere. False: there is no keeper, or it does not take the tell.
+  bool offer_to_keeper(const wire::Message& tell) { return keeper_ && keeper_(tell); }
   // Passes those of these types to the keeper now. What it does not take goes on waiting.
   void give_up_durable_tells(const std::function<bool(std::string_view)>& of_type);
 
@@ -52,7 +54,6 @@ class HeldQueues {
   [[nodiscard]] QueueSize amount() const { return {held_total_, held_bytes_}; }
 
  private:
-  bool was_hosted(const std::string& type);
   bool was_durable(const std::string& type);
   void pass_to_keeper(HeldMessages& queue);
   void adopt(Type& type, HeldMessages queue);

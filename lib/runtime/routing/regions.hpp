@@ -80,6 +80,7 @@ class Regions {
   // See HandlerLimit::on_asked.
   void note_ask(const Type& type, const wire::Message& message, std::uint64_t slot);
   void sweep_regions();
+  [[nodiscard]] const UnownedTells& unowned() const { return unowned_; }
 
  private:
   struct Decision {

@@ -32,13 +32,13 @@ std::vector<std::string> UnownedTells::types_to_keep() {
   return {names.begin(), names.end()};
 }
 
-// Otherwise the coordinator would take them away again without asking.
-bool UnownedTells::may_get_shards_back() const {
+// With an older member, the coordinator would take the shard away again without asking.
+bool UnownedTells::may_keep(const core::Region& region) const {
   const auto is_older = [this](NodeKey member) {
     const auto& features = links_.at(member).features();
     return features && !features->close;
   };
-  return !entities_.watchdog.leaving() && std::ranges::none_of(links_.members(), is_older);
+  return region.may_keep() && std::ranges::none_of(links_.members(), is_older);
 }
 
 void UnownedTells::keep(Type& type, ShardId id, core::Parked tell, core::Region::Outputs& out) {
@@ -46,6 +46,13 @@ void UnownedTells::keep(Type& type, ShardId id, core::Parked tell, core::Region:
   if (!region.keeps()) kept_until_[{type.name, id}] = context_.now + context_.config.held_wait;
   tell.room = std::make_shared<const ByteLease>(context_.parked_bytes, tell.envelope.size());
   region.keep(std::move(tell), out);
+  ++kept_;
+}
+
+// A stopping node stores the letter itself, so that its exit code tells of it.
+bool UnownedTells::store_at_stop(const Type& type, wire::Message tell) {
+  tell.type = type.name;
+  return !type.info->announced && held_.offer_to_keeper(tell);
 }
 
 void UnownedTells::rescue(EntityShard& shard, bool fenced, core::Region::Outputs& out) {
@@ -53,7 +60,7 @@ void UnownedTells::rescue(EntityShard& shard, bool fenced, core::Region::Outputs
   Letters tells = entities_.moves.take_durable_tells(shard);
   // They stay together, because one client may have sent both kinds.
   const bool keeps =
-      type.shards[shard.id.value].region.may_keep() && may_get_shards_back() &&
+      may_keep(type.shards[shard.id.value].region) &&
       tells.find([this](const Letter& one) { return !is_routed_here(one); }) != nullptr;
   // A client's next tells take this node's route, whose fence then waits behind these.
   core::Route& route = type.shards[shard.id.value].route;
@@ -65,7 +72,7 @@ void UnownedTells::rescue(EntityShard& shard, bool fenced, core::Region::Outputs
       keep(type, shard.id, tell->kept.parked(type.name), out);
     } else if (!fenced && is_routed_here(*tell)) {
       own.push_back(tell->kept.parked(type.name).envelope);
-    } else {
+    } else if (fenced || !store_at_stop(type, tell->message())) {
       entities_.calls.interrupted().add(tell->copy(), kLostOwner);
     }
     entities_.table.recycle(std::move(tell));
@@ -77,15 +84,16 @@ bool UnownedTells::rescue(Type& type, ShardId id, const core::Parked& late,
                           core::Region::Outputs& out) {
   const wire::Message tell = wire::own_envelope(late.envelope).message;
   const bool is_notice = tell.method == InterruptedTells::kMethod;
-  if (tell.kind != wire::Kind::tell || !type.info->was_durable ||
+  if (tell.kind != wire::Kind::tell || !context_.durable_types.contains(type.name) ||
       (tell.method.starts_with('$') && !is_notice))
     return false;
   const core::Region& region = type.shards[id.value].region;
-  if (region.may_keep() && may_get_shards_back() &&
+  if (may_keep(region) &&
       !QueueSize{region.parked(), context_.parked_bytes}.reaches(context_.tell_limit())) {
     keep(type, id, late, out);
     return true;
   }
+  if (store_at_stop(type, tell)) return true;
   // The notice of a dead letter gets none in turn, because a stale route would return it at once.
   if (is_notice) return false;
   entities_.calls.interrupted().add(
@@ -97,7 +105,10 @@ void UnownedTells::review(Type& type, ShardId id, core::Region::Outputs& out) {
   Shard& shard = type.shards[id.value];
   const TableEntry entry{shard.route.owner(), shard.route.generation()};
   shard.region.place_kept(links_.takes(entry.owner) ? entry : TableEntry{}, out);
-  if (!may_get_shards_back() || context_.now >= kept_until_.at({type.name, id}))
+  // A leaving node gets no shard back, so it waits for a worker as the senders do.
+  const Duration longer =
+      entities_.watchdog.leaving() ? context_.config.durable_tell_wait : Duration{};
+  if (!may_keep(shard.region) || context_.now - longer >= kept_until_.at({type.name, id}))
     shard.region.give_up_kept(out);
 }
 

@@ -11,8 +11,8 @@
 namespace shardbus::runtime {
 
 // A tell that this node has routed waits again, ahead of its later ones. Any other has its place
-// among those of its sender only here, so the node asks to keep the shard or to get it back. If
-// that is not possible, the tell becomes a dead letter.
+// among those of its sender only here, so the node asks to keep the shard or to get it back. A
+// leaving node forwards it to the next owner instead. Failing that, it becomes a dead letter.
 class UnownedTells {
  public:
   UnownedTells(DataContext& context, Links& links, ShardTable& shards, HeldQueues& held,
@@ -27,10 +27,13 @@ class UnownedTells {
   bool rescue(Type& type, ShardId id, const core::Parked& late, core::Region::Outputs& out);
   // Call it regularly for a shard whose region keeps tells.
   void review(Type& type, ShardId id, core::Region::Outputs& out);
+  // Counts the tells that regions have been given to keep.
+  [[nodiscard]] std::uint64_t kept() const { return kept_; }
 
  private:
   [[nodiscard]] bool is_routed_here(const Letter& tell) const;
-  [[nodiscard]] bool may_get_shards_back() const;
+  [[nodiscard]] bool may_keep(const core::Region& region) const;
+  bool store_at_stop(const Type& type, wire::Message tell);
   void keep(Type& type, ShardId id, core::Parked tell, core::Region::Outputs& out);
 
   DataContext& context_;
@@ -39,6 +42,7 @@ class UnownedTells {
   HeldQueues& held_;
   EntityRuntime& entities_;
   std::map<ShardName, Time> kept_until_;  // in case that no coordinator answers
+  std::uint64_t kept_ = 0;
 };
 
 }  // namespace shardbus::runtime

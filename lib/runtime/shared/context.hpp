@@ -21,6 +21,7 @@
 #include "base/time.hpp"
 #include "core/access/policy.hpp"
 #include "runtime/shared/backlog.hpp"
+#include "runtime/shared/durable_types.hpp"
 #include "runtime/shared/memory_use.hpp"
 #include "runtime/shared/pool_use.hpp"
 #include "runtime/shared/ports.hpp"
@@ -252,6 +253,7 @@ struct DataContext {
   Marks rare;
   NodeMeters meters;
   WorkerReturns worker_returns;
+  DurableTypes durable_types;
 
   explicit DataContext(DataConfig c)
       : config(std::move(c)),

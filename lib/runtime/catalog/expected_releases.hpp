@@ -1,0 +1,36 @@
+// Tells a release whose workers are between two sessions from one that has been taken down.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <set>
+
+#include "base/time.hpp"
+#include "runtime/catalog/type_releases.hpp"
+
+namespace shardbus::runtime {
+
+// No node announces the workers of a node that is leaving or has just started. A release stays
+// expected until the time that `await_until` sets, after which its workers count as failed.
+class ExpectedReleases {
+ public:
+  void expect(std::uint64_t digest, Time now) {
+    if (now >= until_) digests_.clear();
+    until_ = kNever;
+    if (digest != 0 && digests_.size() < kDigestsMax) digests_.insert(digest);
+  }
+  void await_until(Time until) { until_ = std::min(until_, until); }
+
+  [[nodiscard]] bool any_absent(const TypeReleases& releases, Time now) const {
+    const auto runs = [&releases](std::uint64_t digest) { return releases.runs(digest); };
+    return now < until_ && !std::ranges::all_of(digests_, runs);
+  }
+
+ private:
+  static constexpr std::size_t kDigestsMax = 64;
+
+  std::set<std::uint64_t> digests_;
+  Time until_{};
+};
+
+}  // namespace shardbus::runtime
