@@ -192,14 +192,16 @@ void encode_drain(std::string& out, bool last_host) {
 
 void encode_goodbye(std::string& out, const StopLosses& lost) {
   Writer to(out);
-  if (lost.states.empty() && lost.tells == 0) return to.envelope(Kind::goodbye, 0);
-  to.envelope(Kind::goodbye, lost.tells == 0 ? 1 : 2);
+  const bool has_replies = lost.replies > 0, has_tells = has_replies || lost.tells > 0;
+  if (lost.states.empty() && !has_tells) return to.envelope(Kind::goodbye, 0);
+  to.envelope(Kind::goodbye, 1U + (has_tells ? 1U : 0U) + (has_replies ? 1U : 0U));
   to.map(lost.states.size());
   for (const auto& [type, states] : lost.states) {
     to.str(type);
     to.uint(states);
   }
-  if (lost.tells > 0) to.uint(lost.tells);
+  if (has_tells) to.uint(lost.tells);
+  if (has_replies) to.uint(lost.replies);
 }
 
 std::string encode_dead_letter(const store::OutboxMessage& message, Errc code,

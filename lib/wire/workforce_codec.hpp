@@ -39,6 +39,7 @@ WorkerStop decode_stop(const Envelope& offer);
 struct StopLosses {
   std::map<std::string, std::size_t> states;  // in memory, by type
   std::size_t tells = 0;                      // for which it had no time
+  std::size_t replies = 0;                    // that callers still await through its kept ports
 };
 void encode_goodbye(std::string& out, const StopLosses& lost);
 

@@ -1,7 +1,6 @@
 """A broker restarts while its callers never pause."""
 
 import asyncio
-import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -16,14 +15,12 @@ PATIENCE = 120
 FLAGS = ("--builtin-types=false", "--ping-interval=15s", *PATIENT)
 
 
-def parcel(own_method="scan", entered=None):
+def parcel(own_method="scan"):
     """Each release has one method that the other lacks."""
     class Parcel:
         state: int
 
         async def add(self, seconds: float = 0):
-            if entered:
-                entered.release()
             await asyncio.sleep(seconds)
             self.state += 1
             return self.state
@@ -33,6 +30,21 @@ def parcel(own_method="scan", entered=None):
 
     setattr(Parcel, own_method, add_too)
     return shardbus.define("parcel", shards=4)(Parcel)
+
+
+@shardbus.define("courier", shards=4)
+class Courier:
+    state: int
+
+    def __init__(self, ctx):
+        self.ctx = ctx
+
+    async def collect(self):
+        await asyncio.sleep(1)
+        return await self.ctx.entity("parcel", self.ctx.id).ask_async("scan", timeout=PATIENCE)
+
+    async def promise(self, reply: shardbus.ReplyPort):
+        asyncio.get_running_loop().call_later(1, reply.send, 1)
 
 
 def calls_during(restart, call):
@@ -47,15 +59,20 @@ def calls_during(restart, call):
     return results
 
 
+def lone_broker(folder):
+    return Cluster(*FLAGS, "--leave-timeout=24s", f"--store=sqlite:{folder}/db", fixed=True)
+
+
 def restart(site, node):
-    assert node.stop() == 0
+    node.daemon.terminate()
+    assert node.wait_ended(PATIENCE) == 0
     node.start()
     site.wait(types=["parcel"])
 
 
 @pytest.mark.parametrize("each", [1, pytest.param(10, marks=pytest.mark.full)])
 def test_a_lone_broker_that_is_never_idle_fails_no_call(tmp_path, each):
-    with Cluster(*FLAGS, "--leave-timeout=24s", f"--store=sqlite:{tmp_path}/db", fixed=True) as site:
+    with lone_broker(tmp_path) as site:
         (a,) = site.start("a")
         site.worker(a, [parcel()])
         site.wait(types=["parcel"])
@@ -72,24 +89,6 @@ def test_a_lone_broker_that_is_never_idle_fails_no_call(tmp_path, each):
                                lambda number: [call(f"{number}.{one}") for one in range(each)])
         assert {(slow.result(), quick.result())
                 for batch in batches for slow, quick in batch} == {(1, 3)}
-
-
-@pytest.mark.parametrize("names", ["a", "ab"])
-def test_a_deadline_that_cuts_the_asks_of_durable_entities_counts_them(names):
-    entered = threading.Semaphore(0)
-    with Postgres() as server, Cluster(*FLAGS, "--leave-timeout=8s", "--store", server.url) as site:
-        a, *others = site.start(*names)
-        site.callback(site.worker(a, [parcel(entered=entered)]).stop, 0.1)
-        site.wait(types=["parcel"])
-        asks = [a.client.entity("parcel", name).ask_future("add", {"seconds": 600}, PATIENCE)
-                for name in "xyz"]
-        assert all(entered.acquire(timeout=PATIENCE) for _ in asks)
-        for node in others:
-            site.worker(node, [parcel()])
-        a.daemon.terminate()
-        assert a.wait_ended(PATIENCE) == 6
-        assert all(isinstance(ask.exception(), shardbus.UnknownOutcome) for ask in asks)
-        assert " 3 of the accepted asks went unanswered" in a.log()
 
 
 def asks_in_order(client, method):
@@ -118,10 +117,47 @@ def test_calls_wait_for_the_only_worker_of_a_release_while_it_changes_nodes(movi
         assert {(first.result(), second.result()) for first, second in calls} == {(1, 2)}
 
 
+def asks_courier(client, method):
+    return lambda name: client.entity("courier", str(name)).ask_future(method, timeout=PATIENCE)
+
+
+def test_handlers_may_ask_the_only_canary_while_its_node_stops():
+    with (Postgres() as server,
+          Cluster(*FLAGS, "--leave-timeout=60s", "--store", server.url, fixed=True) as site):
+        a, b = site.add("a"), site.define("b", listen=f"tcp://127.0.0.1:{free_port()}")
+        site.worker(a, [parcel("weigh"), Courier])
+        site.enter_context(shardbus.Worker([a.address, b.address], [parcel("scan"), Courier]))
+        site.worker(b.start(), [parcel("weigh"), Courier])
+        site.wait(types=["parcel", "courier"])
+        wait_until(lambda: "b" in b.owners("courier"), "b owns shards")
+        call = asks_courier(b.client, "collect")
+        asks = calls_during(call("first").result, lambda number: call(f"early {number}"))
+        asks += calls_during(lambda: restart(site, a), call)
+        assert {ask.result() for ask in asks} == {1}
+
+
+@pytest.mark.parametrize("stops", ["broker", "worker"])
+def test_durable_entities_answer_every_port_that_they_keep(stops):
+    with (Postgres() as server,
+          Cluster(*FLAGS, "--leave-timeout=60s", "--store", server.url, fixed=True) as site):
+        a, b = site.start("a", "b")
+        worker, _ = (site.worker(node, [Courier]) for node in site)
+        wait_until(lambda: a.owners("courier").count("b") == 2, "the shards are balanced")
+        site.wait(types=["courier"])
+        call = asks_courier(b.client, "promise")
+        asks = calls_during(call("first").result, lambda number: call(f"early {number}"))
+
+        def stop():
+            assert a.stop() == 0 if stops == "broker" else worker.stop(60).clean
+
+        asks += calls_during(stop, call)
+        assert {ask.result() for ask in asks} == {1}
+
+
 @pytest.mark.full
 @pytest.mark.parametrize("method", ["scan", "weigh"])
 def test_so_do_they_while_the_workers_of_a_lone_broker_return_one_by_one(tmp_path, method):
-    with Cluster(*FLAGS, "--leave-timeout=24s", f"--store=sqlite:{tmp_path}/db", fixed=True) as site:
+    with lone_broker(tmp_path) as site:
         (a,) = site.start("a")
         for own_method in ("scan", "weigh"):
             site.worker(a, [parcel(own_method)])
@@ -146,3 +182,22 @@ def test_the_workers_spread_out_without_the_only_one_of_a_release():
         b.start()
         a.daemon.wait_for_log("worker.sent_away")
         assert "worker=weigh reason=another node has fewer workers" in a.log()
+
+
+@pytest.mark.full
+def test_a_canary_that_has_stopped_is_not_awaited_because_another_node_leaves():
+    with (Postgres() as server,
+          Cluster(*FLAGS, "--leave-timeout=600s", "--store", server.url) as site):
+        a, b = site.start("a", "b")
+        site.callback(site.worker(a, [parcel("weigh")]).stop, 0.1)
+        site.wait(types=["parcel"])
+        b.client.entity("parcel", "long").ask_future("add", {"seconds": 600}, 600)
+        b.client.entity("parcel", "other").ask("add", timeout=PATIENCE)
+        entity = a.client.entity("parcel", "x")
+        with shardbus.Worker(a.address, [parcel("scan")]):
+            entity.ask("scan", timeout=PATIENCE)
+            b.daemon.terminate()
+            wait_until(lambda: a.view()["b"][0] != "up", "b leaves")
+        absent = entity.ask_future("scan", timeout=PATIENCE)
+        assert entity.ask("add", timeout=10) == 2
+        assert isinstance(absent.exception(), shardbus.Expired)

@@ -181,7 +181,12 @@ void World::begin_stop(Node& node) {
   trace(node, "leave");
   node.leaving = true;
   node.stop_deadline = here(node) + config_.leave_timeout;
-  act(node, Side::control, [&node, this] { node.driver->leave(here(node), node.stopping.stage); });
+  act(node, Side::control, [&node, this] {
+    // Otherwise `step_exit` declares the leave.
+    if (node.process == nullptr || node.data().parts().remote.wind_down().prepare())
+      return node.driver->leave(here(node), node.stopping.stage);
+    ledger_.count("stops_that_wind_down");
+  });
 }
 
 void World::down(int at, int machine) {

@@ -363,7 +363,7 @@ void World::step_exit(Node& node) {
                      [&] { node.stopping = node.stop.step(node.data(), node.stop_deadline); });
   // The workload's callbacks would otherwise keep the node busy with new asks.
   if (!node.takes_calls()) node.process->messenger->calling = false;
-  if (node.stopping.stage != before)
+  if (node.stopping.leaves && (node.stopping.stage != before || !node.driver->leaving()))
     run(node, Side::control,
         [&node, this] { node.driver->leave(here(node), node.stopping.stage); });
   if (!node.stopping.done) return;

@@ -180,6 +180,18 @@ void AskTable::aim(const std::vector<std::uint64_t>& slots, NodeKey target) {
   }
 }
 
+bool AskTable::is_awaited(const ReplyAddress& caller) {
+  if (caller.node != context_.self().value) return links_.knows(NodeKey{caller.node});
+  const Asks::Ask* const ask = asks_.find(caller.slot);
+  return ask != nullptr && is_awaited(ask->origin);
+}
+
+bool AskTable::is_awaited(const AskOrigin& origin) {
+  if (origin.session == 0) return !origin.background;
+  const FrontSession* const session = sessions_.find(origin.session);
+  return session != nullptr && !context_.wire->front_is_gone(session->connection);
+}
+
 void AskTable::fail_target(NodeKey target, Errc code, std::string_view text) {
   asks_.close_if([target](const Asks::Ask& ask) { return ask.target == target; },
                  [&](Asks::Ask&& ask) { fail(std::move(ask), code, text); });

@@ -66,6 +66,9 @@ class AskTable {
   [[nodiscard]] bool is_behind(NodeKey node, std::uint32_t client) const {
     return node == context_.self() ? sessions_.is_behind(client) : links_.is_behind(node, client);
   }
+  // Whether a caller would notice that this ask fails. One at another node is taken to.
+  [[nodiscard]] bool is_awaited(const ReplyAddress& caller);
+  [[nodiscard]] bool is_awaited(const AskOrigin& origin);
   [[nodiscard]] std::size_t early_replies() const { return early_replies_.size(); }
   // For an ask that expired before it was sent.
   void fail_unsent(Asks::Ask&& ask, const Status& error);

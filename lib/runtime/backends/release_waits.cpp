@@ -55,17 +55,17 @@ const Letter* held_up_by(const Letter& letter, const Work& work, const release::
 }
 
 // Callers of a defined type's other methods come first. An ask gives way at once, because its
-// caller can repeat it. A tell does so only to an ask that has used up half of its time.
+// caller can repeat it. A tell, or an ask whose workers are reconnecting, is `patient`: it does so
+// only to an ask that has used up half of its time.
 bool must_yield(const Work& work, const Letter& letter, const Missing& missing, std::uint64_t host,
-                Time now) {
+                bool patient, Time now) {
   const TypeReleases& releases = *work.shard->kind.info->releases;
   const release::Release* const own = releases.history().find(host);
   if (own == nullptr || !own->description->defined || missing.release == 0 ||
       releases.runs_one_with(missing.need))
     return false;
   const Letter* const other = held_up_by(letter, work, releases.gaps_of(host));
-  return other != nullptr &&
-         (letter.kept.asker() != kNoNode || now - other->queued >= other->kept.deadline() - now);
+  return other != nullptr && (!patient || now - other->queued >= other->kept.deadline() - now);
 }
 
 // Whether a stored message is on record, follows one that is not, or has yet to be looked up.
@@ -87,8 +87,9 @@ void ReleaseWaits::wait(Work& work, Letter* letter, const Missing& missing, std:
   work.hints.waits = missing.of_data ? Waits::for_version : Waits::for_method;
   note(work, missing);
   if (!missing.of_data) {
-    const bool yields = !catalog_.expects_workers(*work.shard->kind.info) &&
-                        must_yield(work, *letter, missing, host, context_.now);
+    const bool patient =
+        letter->kept.asker() == kNoNode || catalog_.expects_workers(*work.shard->kind.info);
+    const bool yields = must_yield(work, *letter, missing, host, patient, context_.now);
     if (letter->traits.outbox || (yields && letter->kept.asker() != kNoNode)) {
       Letters one;
       one.push(work.mailbox.take(*letter));

@@ -29,6 +29,8 @@ Pause RemoteBackend::route(Work& work, Letter* letter) {
       [[unlikely]]
     return Pause::entity;  // until the worker retires
   if (letter == nullptr) return Pause::none;
+  if (wind_down_.holds_any() && !wind_down_.takes(*routed_, work, *letter)) [[unlikely]]
+    return Pause::entity;
   if (letter->traits.suspect) {
     const bool dead = context_.wire->front_is_gone(sessions_.find(routed_->session)->connection);
     if (!suspects_.admit(*routed_, dead, work, *letter)) return Pause::entity;

@@ -10,6 +10,7 @@
 #include "runtime/backends/stopping_workers.hpp"
 #include "runtime/backends/suspects.hpp"
 #include "runtime/backends/turn_protocol.hpp"
+#include "runtime/backends/wind_down.hpp"
 #include "runtime/backends/worker_balancer.hpp"
 #include "runtime/backends/worker_router.hpp"
 
@@ -66,6 +67,7 @@ class RemoteBackend final : public Backend {
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
   [[nodiscard]] WorkerBalancer& balancer() { return balancer_; }
+  [[nodiscard]] WindDown& wind_down() { return wind_down_; }
   [[nodiscard]] LastWorkers& last_workers() { return last_workers_; }
   [[nodiscard]] StoppingWorkers& stopping() { return stopping_; }
   [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
@@ -99,6 +101,7 @@ class RemoteBackend final : public Backend {
   WorkerRouter router_;
   WorkerBalancer balancer_{context_, catalog_, entities_.table, workers_};
   LastWorkers last_workers_{context_, catalog_, entities_, workers_};
+  WindDown wind_down_{context_, catalog_, entities_, workers_, by_turn_};
   StoppingWorkers stopping_;
   Suspects suspects_{entities_};
   Worker* routed_ = nullptr;  // by the last `route`, which a turn with messages directly follows

@@ -11,6 +11,9 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
   if (std::exchange(worker.stops, true)) return;
   worker.out_of_time = kNever;
   worker.departed.clear();
+  worker.failed_ports = 0;
+  const Duration declared = context_.config.test == nullptr && stop.time ? *stop.time : Duration{};
+  worker.replies_until = context_.now + declared - DrainDeadlines::reserve_of(declared);
   for (EntityShard* const shard : entities_.table.shards()) {
     // It has taken over whatever its predecessors reported.
     if (worker.offers.contains(shard->kind.info->index)) shard->reported = {};
@@ -22,6 +25,7 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
     const Duration timeout = context_.config.handoff_timeout;
     const Duration time = stop.time ? *stop.time : timeout;
     own.finish_by = context_.now + time - DrainDeadlines::reserve_of(time);
+    if (stop.time) own.ports_until = context_.now + time / 2;
     own.count_time = DrainDeadlines::reserve_of(time) / 2;
     own.deactivates_idle_at = context_.now + std::min(timeout, time / 4);
   }
@@ -30,6 +34,10 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
 
 bool StoppingWorkers::takes(const Worker& worker, const Work& work, Letter& letter) const {
   const Stop& stop = stops_.at(worker.session);
+  // A durable entity would be deactivated before it has answered the port.
+  if (letter.queued > stop.began && !letter.traits.chained && worker.would_only_keep_ports(work) &&
+      (context_.now < stop.ports_until || catalog_.hosted_elsewhere(letter.kind->info->name)))
+    return false;
   if (letter.queued > stop.new_calls_until && worker.last_of.contains(letter.kind->info->index) &&
       work.mailbox.find(is_from_handler) == nullptr)
     return false;
@@ -179,6 +187,17 @@ bool StoppingWorkers::must_count(Worker& worker, Stop& stop) {
          context_.now < std::min(worker.out_of_time, stop.finish_by) + stop.count_time;
 }
 
+bool StoppingWorkers::answers_ports(Worker& worker, Stop& stop) {
+  if (stop.ports_until == Time{}) return false;
+  if (!worker.leaving && context_.now < std::min(stop.ports_until, stop.finish_by) &&
+      entities_.calls.awaits_kept_port(worker.key()))
+    return true;
+  stop.ports_until = {};
+  if (!worker.finishing) return false;
+  for (EntityShard* const shard : entities_.table.shards()) entities_.reschedule(*shard);
+  return false;
+}
+
 bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   const Time now = context_.now;
   const Duration timeout = context_.config.handoff_timeout;
@@ -189,6 +208,10 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
     return false;
   }
   stop.finish_by = std::min(stop.finish_by, entities_.deadlines.patient_until());
+  if (answers_ports(worker, stop)) {
+    worker.finishing = worker.awaited = true;
+    return true;
+  }
   // Without a deadline, an endless chain of tells would keep it for ever.
   const bool may_be_endless = stop.finish_by == kNever && stop.detector->follows_chains();
   stop.chains_end = may_be_endless ? std::min(stop.chains_end, now + timeout) : kNever;

@@ -39,7 +39,9 @@ class StoppingWorkers {
   struct Stop {
     Time began{}, finish_by = kNever, deactivates_idle_at = kNever;
     WorkProbes::Detector detector = std::make_shared<core::TerminationDetector>();
-    Duration count_time{};          // how long its report may wait for the other last hosts
+    Duration count_time{};  // how long its report may wait for the other last hosts
+    Time
+        ports_until{};  // its durable entities stay so long to answer the ports that they have kept
     Time chains_end = kNever;       // takes the place of a deadline that the worker lacks
     Time new_calls_until = kNever;  // later ones would start new chains and hooks without end
     std::uint64_t calls_before_hooks = 0;  // see Worker::calls
@@ -60,6 +62,7 @@ class StoppingWorkers {
   bool must_serve(const Worker& worker, Stop& stop);
   void serve(Worker& worker, Stop& stop);
   // Whether a worker that has run out of time has to wait for tells that its report must include.
+  bool answers_ports(Worker& worker, Stop& stop);
   bool must_count(Worker& worker, Stop& stop);
   void deactivate_idle(const Worker& worker);
   // Returns whether the worker is still needed.

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
 #include "runtime/backends/worker_drops.hpp"
 #include "runtime/backends/worker_pings.hpp"
 #include "runtime/entity/entity_table.hpp"
+#include "wire/workforce_codec.hpp"
 
 namespace shardbus::runtime {
 
@@ -60,6 +62,22 @@ struct Worker {
     return *pools[pool_of(letter.kind->info->name, letter.message().method)];
   }
 
+  [[nodiscard]] bool keeps_port_of(const Letter& letter) const {
+    return !port_keepers.empty() && letter.kept.asker() != kNoNode && !letter.traits.outbox &&
+           port_keepers.contains(method_key(letter));
+  }
+  // Any other message may be what lets the entity answer.
+  [[nodiscard]] bool would_only_keep_ports(const Work& work) const {
+    return work.mailbox.find([this](const Letter& one) { return !keeps_port_of(one); }) == nullptr;
+  }
+  void on_kept_port(const Letter& letter) {
+    constexpr std::size_t kMethodsMax = 1024;
+    if (port_keepers.size() < kMethodsMax) port_keepers.insert(method_key(letter));
+  }
+  static std::uint64_t method_key(const Letter& letter) {
+    return std::uint64_t{letter.kind->info->index} << 32 | method_hash(letter.message().method);
+  }
+
   void on_ended(const Turn& turn) {
     if (turn.kind == Turn::Kind::invoke) --invokes;
     if (!suspect_turns.empty()) suspect_turns.erase(turn.number);
@@ -69,8 +87,10 @@ struct Worker {
   std::string label;
   WorkerProcess process;
   Time attached{};
-  Time retired{};             // while it is leaving
-  Time out_of_time = kNever;  // since when its stop only counts what is left
+  Time retired{};                           // while it is leaving
+  Time out_of_time = kNever;                // since when its stop only counts what is left
+  Time replies_until{};                     // its stop waits so long for the ports that it has kept
+  std::optional<wire::StopLosses> goodbye;  // that waits for them
   bool lifecycle = false;
   bool transfer = false;
   bool takes_drops = false;
@@ -89,6 +109,8 @@ struct Worker {
   std::uint64_t calls = 0;     // tells and asks that it has sent
   std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
   std::vector<std::unique_ptr<Host>> pools;     // at least one
+  std::set<std::uint64_t> port_keepers;  // the methods of durable types that have kept a reply port
+  std::size_t failed_ports = 0;          // of such methods, since its stop began
   CallMeter meter;
   WorkerPings pings;
   WorkerDrops drops;

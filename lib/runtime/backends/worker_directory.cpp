@@ -187,12 +187,18 @@ void WorkerDirectory::tick() {
     worker.drops.flush(sessions_, session);
     if (!worker.leaving) worker.unmoved.clear();
     if (may_move_more(worker)) move_some(worker);
+    if (!worker.stops) worker.goodbye.reset();  // it has offered its types again
+    if (worker.goodbye) say_goodbye_if_answered(worker);
   }
 }
 
 Time WorkerDirectory::next_deadline() const {
-  const auto is_moving = [](const auto& one) { return may_move_more(one.second); };
-  return std::ranges::any_of(workers_, is_moving) ? context_.now : kNever;
+  Time next = kNever;
+  for (const auto& [session, worker] : workers_) {
+    if (may_move_more(worker)) return context_.now;
+    if (worker.goodbye) next = std::min(next, worker.replies_until);
+  }
+  return next;
 }
 
 void WorkerDirectory::begin_leave() {
@@ -298,11 +304,37 @@ void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   const auto has_no_other_host = [this](const auto& offer) {
     return node_leaves_ && !catalog_.hosted_elsewhere(offer.second.name);
   };
-  if (!std::exchange(worker.stops, false) && session != nullptr && session->close)
+  if (!worker.stops && session != nullptr && session->close)
     return sessions_.drain(*session, std::ranges::any_of(worker.offers, has_no_other_host));
+  if (!worker.goodbye) worker.goodbye = losses_of(worker);
+  say_goodbye_if_answered(worker);
+}
+
+// Its entities have moved on by now, so only its own end waits for the ports that they have kept.
+void WorkerDirectory::say_goodbye_if_answered(Worker& worker) {
+  const FrontSession* const session = sessions_.find(worker.session);
+  if (worker.stops && session != nullptr && session->close) {
+    worker.goodbye->replies = entities_.calls.awaiting(worker.key());
+    if (worker.goodbye->replies > 0 && context_.now < worker.replies_until &&
+        !session->closing.begun())
+      return;
+    worker.goodbye->replies += worker.failed_ports;
+  }
+  worker.stops = false;
   std::string envelope;
-  wire::encode_goodbye(envelope, losses_of(worker));
+  wire::encode_goodbye(envelope, *std::exchange(worker.goodbye, std::nullopt));
   sessions_.send_raw(worker.session, envelope);
+}
+
+std::set<std::uint64_t> WorkerDirectory::needed_for_replies() const {
+  std::set<std::uint64_t> needed;
+  if (entities_.deadlines.out_of_time()) return needed;
+  for (const auto& [session, worker] : workers_) {
+    if ((worker.stops || worker.process.addresses <= 1) &&
+        entities_.calls.awaiting(worker.key()) > 0)
+      needed.insert(session);
+  }
+  return needed;
 }
 
 void WorkerDirectory::remove(Worker& worker) {

@@ -67,6 +67,8 @@ class WorkerDirectory {
     const Worker* const known = assigned(shard);
     return known != nullptr ? known : choose(shard);
   }
+  // The sessions of the workers that owe replies, and cannot send them through another node.
+  [[nodiscard]] std::set<std::uint64_t> needed_for_replies() const;
   void tick();
   [[nodiscard]] Time next_deadline() const;
 
@@ -81,6 +83,7 @@ class WorkerDirectory {
   Worker* choose(const EntityShard& shard);
   [[nodiscard]] wire::StopLosses losses_of(const Worker& worker);
   void say_goodbye_if_done(Worker& worker);
+  void say_goodbye_if_answered(Worker& worker);
   void resize_backlog();
 
   DataContext& context_;

@@ -171,6 +171,7 @@ void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
     return finish(call, reply.error == Errc::timeout ? ReplyView{Errc::no_reply, {}, {}} : reply);
   // These two promise nothing, and are no result of the operation.
   if (reply.error == Errc::timeout || reply.error == Errc::unknown_outcome) {
+    if (call->keeps_port) count_as_cut(*call);  // its entity has stopped
     answer(*call, reply);
     call->reply = {Errc::reply_evicted, kReplyNotStored};
   } else {
@@ -275,13 +276,37 @@ std::optional<Caller> Calls::take_back(std::uint64_t slot, NodeKey worker) {
   return caller;
 }
 
-std::size_t Calls::awaited_at_workers(std::uint64_t shard) const {
-  const auto is_awaited = [&](const Asks::Ask& ask) {
+bool Calls::waits(const Caller& caller) const {
+  return caller.address.valid() && caller.deadline > context_.now &&
+         asks_.is_awaited(caller.address);
+}
+
+std::size_t Calls::callers_of(const Call& call) const {
+  if (call.from_outbox) return 0;  // it is sent again
+  const auto repeats =
+      std::ranges::count_if(call.repeats, [this](const Caller& one) { return waits(one); });
+  return static_cast<std::size_t>(repeats) + (waits(call.caller) ? 1 : 0);
+}
+
+std::size_t Calls::awaiting(NodeKey worker) const {
+  const auto is_assigned = [worker](const Asks::Ask& ask) { return ask.target == worker; };
+  std::size_t callers = 0;
+  for (const std::uint64_t slot : asks_.slots().find_all(is_assigned))
+    callers += callers_of(*asks_.slots().at(slot).origin.call);
+  return callers;
+}
+
+bool Calls::awaits_kept_port(NodeKey worker) const {
+  return asks_.slots().any([&](const Asks::Ask& ask) {
+    return ask.target == worker && ask.origin.call->keeps_port && callers_of(*ask.origin.call) > 0;
+  });
+}
+
+bool Calls::awaits_durable_reply() const {
+  return asks_.slots().any([this](const Asks::Ask& ask) {
     const Call* const call = ask.origin.call;
-    return call != nullptr && call->shard == shard && ask.target != context_.self() &&
-           !call->is_tell && !call->from_outbox && call->caller.deadline > context_.now;
-  };
-  return asks_.slots().find_all(is_awaited).size();
+    return call != nullptr && call->stage == Call::Stage::committed && callers_of(*call) > 0;
+  });
 }
 
 std::set<std::string> Calls::fail_assigned(std::optional<NodeKey> worker,
@@ -295,6 +320,8 @@ std::set<std::string> Calls::fail_assigned(std::optional<NodeKey> worker,
   };
   asks_.slots().close_if(wanted, [&](Asks::Ask&& ask) {
     entities.insert(ask.origin.call->entity);
+    ask.origin.call->keeps_port = false;  // or `on_reply` would count it too
+    if (shard) count_as_cut(*ask.origin.call);
     asks_.fail(std::move(ask), Errc::unknown_outcome, text);
   });
   return entities;

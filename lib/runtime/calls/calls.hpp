@@ -58,11 +58,22 @@ class Calls {
                                       std::optional<std::uint64_t> shard, std::string_view text);
   // The caller's deadline has passed, so it gets no answer from here.
   void on_expired(const Caller& caller) { asks_.stop_timing(caller.address); }
-  // How many replies the workers of the shard owe to callers that are still waiting.
-  [[nodiscard]] std::size_t awaited_at_workers(std::uint64_t shard) const;
+  // --- these count only the callers that are still waiting ---
+  [[nodiscard]] std::size_t awaiting(NodeKey worker) const;
+  [[nodiscard]] bool awaits_kept_port(NodeKey worker) const;  // see Call::keeps_port
+  // Whether a durable entity has kept a reply port beyond the commit of its turn.
+  [[nodiscard]] bool awaits_durable_reply() const;
+  // For asks that a deadline is about to fail. `fail_assigned` does this for the calls of a shard.
+  void count_as_cut(const Call& call) { asks_cut_ += callers_of(call); }
+  void count_as_cut(const Caller& caller) { asks_cut_ += waits(caller) ? 1 : 0; }
+  [[nodiscard]] std::uint64_t asks_cut() const { return asks_cut_; }
+  void count_on(const Calls& former) { asks_cut_ += former.asks_cut_; }
+
   [[nodiscard]] InterruptedTells& interrupted() { return interrupted_; }
 
  private:
+  [[nodiscard]] bool waits(const Caller& caller) const;
+  [[nodiscard]] std::size_t callers_of(const Call& call) const;
   void repeat(const Request& request, std::string_view operation, CallHistory::Earlier first);
   bool open_slot(const CallPtr& call);
   void close_slot(Call& call);
@@ -74,6 +85,7 @@ class Calls {
   AskTable& asks_;
   Attempts attempts_;
   InterruptedTells interrupted_{context_};
+  std::uint64_t asks_cut_ = 0;
 };
 
 }  // namespace shardbus::runtime

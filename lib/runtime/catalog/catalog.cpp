@@ -234,8 +234,10 @@ void Catalog::note_others(TypeInfo& type) {
   type.announced = others != nullptr;
   if (type.hosted() || others != nullptr) {
     ExpectedReleases& expected = expected_[type.name];
+    const auto gone =
+        expected.on_others(others != nullptr ? others->workers.profiles : std::vector<Profile>{});
     if (others != nullptr && others->member_leaves) {
-      for (const Profile& one : releases.running()) expected.expect(one.release, context_.now);
+      for (const std::uint64_t digest : gone) expected.expect(digest, context_.now);
     } else {
       expected.await_until(context_.now + context_.config.unknown_type_wait);
     }

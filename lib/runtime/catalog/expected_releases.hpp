@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <set>
+#include <utility>
+#include <vector>
 
 #include "base/time.hpp"
 #include "runtime/catalog/type_releases.hpp"
@@ -19,6 +21,16 @@ class ExpectedReleases {
     until_ = kNever;
     if (digest != 0 && digests_.size() < kDigestsMax) digests_.insert(digest);
   }
+  // `profiles`: those of the other members that stay. Returns the releases that are no longer among
+  // them.
+  std::set<std::uint64_t> on_others(const std::vector<Profile>& profiles) {
+    std::set<std::uint64_t> gone = std::exchange(elsewhere_, {});
+    for (const Profile& one : profiles) {
+      elsewhere_.insert(one.release);
+      gone.erase(one.release);
+    }
+    return gone;
+  }
   void await_until(Time until) { until_ = std::min(until_, until); }
 
   [[nodiscard]] bool any_absent(const TypeReleases& releases, Time now) const {
@@ -29,7 +41,7 @@ class ExpectedReleases {
  private:
   static constexpr std::size_t kDigestsMax = 64;
 
-  std::set<std::uint64_t> digests_;
+  std::set<std::uint64_t> digests_, elsewhere_;
   Time until_{};
 };
 

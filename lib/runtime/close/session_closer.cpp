@@ -30,7 +30,8 @@ std::set<std::uint32_t> SessionCloser::buffered_tags(bool only_tells) const {
   return tags;
 }
 
-void SessionCloser::drain(DrainScope scope, const Standing& standing) {
+void SessionCloser::drain(DrainScope scope, const Standing& standing,
+                          const std::set<std::uint64_t>& needed) {
   if (!sessions_.widen(scope) && !put_off_) return;
   put_off_ = false;
   // All calls of a drained client would wait for its buffered one, so it is served while it can be.
@@ -40,7 +41,7 @@ void SessionCloser::drain(DrainScope scope, const Standing& standing) {
   for (const auto& [number, session] : sessions_.all()) {
     if (!session->close || session->closing.begun() || session->drained_in > sessions_.scope())
       continue;
-    if (buffered.contains(tag_of(*session))) {
+    if (buffered.contains(tag_of(*session)) || needed.contains(number)) {
       put_off_ = true;
     } else {
       sessions_.drain(*session);

@@ -20,7 +20,9 @@ class SessionCloser {
         barrier_(barrier) {}
 
   // Sends DRAIN to those sessions, and has new ones of their kind rejected. The scope only grows.
-  void drain(DrainScope scope, const Standing& standing);
+  // The sessions in `needed` get it from a later call.
+  void drain(DrainScope scope, const Standing& standing,
+             const std::set<std::uint64_t>& needed = {});
   // Whether every drained session has sent its FIN, and the calls before that have been routed.
   [[nodiscard]] bool calls_ended() const;
   void tick();

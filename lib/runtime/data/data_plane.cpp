@@ -297,6 +297,7 @@ void DataPlane::count_on(const DataPlane& former) {
   }
   parts_.shards.count_on(former.parts_.shards);
   parts_.entities.faults.count_on(former.parts_.entities.faults);
+  parts_.entities.calls.count_on(former.parts_.entities.calls);
   parts_.hostless.succeed(former.parts_.hostless);
   parts_.release_keeper.succeed(former.parts_.release_keeper);
   const Storage* const storage = former.parts_.storage.get();

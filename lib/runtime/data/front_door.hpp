@@ -61,6 +61,8 @@ class FrontDoor {
   void tick();
   [[nodiscard]] Time next_deadline() const;
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
+  // Counts the tells and asks of clients.
+  [[nodiscard]] std::uint64_t client_calls() const { return client_calls_; }
 
  private:
   void on_envelope(std::uint32_t connection, bool delimited, FrontSession*& session,
@@ -96,6 +98,7 @@ class FrontDoor {
   Withdrawals withdrawals_{context_, sessions_, asks_, router_, watchers_};
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut
+  std::uint64_t client_calls_ = 0;
   bool leaving_ = false;
   Time next_sweep_{};
 };

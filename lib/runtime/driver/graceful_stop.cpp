@@ -27,13 +27,10 @@ bool is_awaited(DataParts& parts, const Asks::Ask& ask) {
     return !call->from_outbox &&
            (is_remote(call->caller) || std::ranges::any_of(call->repeats, is_remote));
   }
-  if (origin.session == 0) {
-    const bool both_gone = origin.from_entity && ask.target == parts.context.self() &&
-                           parts.standing.handed_over && parts.standing.others_stay;
-    return !origin.background && !both_gone;
-  }
-  const FrontSession* const session = parts.sessions.find(origin.session);
-  return session != nullptr && !parts.context.wire->front_is_gone(session->connection);
+  const bool both_gone = origin.session == 0 && origin.from_entity &&
+                         ask.target == parts.context.self() && parts.standing.handed_over &&
+                         parts.standing.others_stay;
+  return !both_gone && parts.asks.is_awaited(origin);
 }
 
 bool buffers_messages(DataParts& parts) {
@@ -51,6 +48,14 @@ std::uint64_t kept_in_regions(DataParts& parts) {
       tells += shard.region.keeps() ? shard.region.parked() : 0;
   }
   return tells;
+}
+
+// A durable entity can answer them only while its node holds the lease.
+bool awaits_kept_ports(DataParts& parts) {
+  const DrainDeadlines& deadlines = parts.entities.deadlines;
+  return !parts.standing.others_stay && deadlines.patient_until() != kNever &&
+         !deadlines.out_of_time() && parts.context.config.test == nullptr &&
+         parts.entities.calls.awaits_durable_reply();
 }
 
 // The node needs waves only if it has shards that would end with it.
@@ -98,13 +103,20 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   const Time now = parts.context.now;
   if (asks_until_ == kNever) {
     asks_until_ = now;
+    callers_ = {now, plane.front().client_calls()};
     earlier_fault_ = parts.entities.faults.last_serial();
-    earlier_cut_asks_ = parts.entities.faults.asks_cut();
+    earlier_cut_asks_ = parts.entities.calls.asks_cut();
     earlier_lost_tells_ = parts.entities.faults.lost_tells();
   }
   deadline_ = std::min(deadline_, deadline);
   parts.entities.deadlines.leave_by(deadline_);
   parts.hostless.step(deadline_);
+  // The handoff may need the second half of the time.
+  const bool late =
+      deadline_ == kNever ? parts.entities.deadlines.forced() : callers_.is_late(now, deadline_);
+  progress_.leaves =
+      progress_.leaves || parts.standing.leaving || late || parts.remote.wind_down().prepare();
+  if (progress_.leaves) parts.remote.wind_down().on_leaving();
   if (parts.standing.handed_over) {
     waits_for_ = close(plane);
   } else if (parts.standing.leaving) {
@@ -118,18 +130,14 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   return progress_;
 }
 
-// Steady callers may never leave the node idle, so their last calls get the second half of the
-// time. The work from before the stop, and the messages that it has sent, keep their clients until
-// the end.
-bool GracefulStop::has_only_later_work(DataPlane& plane) {
+bool GracefulStop::may_end_calls(DataPlane& plane, bool busy) {
   DataParts& parts = plane.parts();
   const Time now = parts.context.now;
-  if (deadline_ == kNever || has_input_) return false;
-  const EntityTable& table = parts.entities.table;
-  if (backlog_ended_ == kNever && !has_work_queued_by(table, asks_until_, now))
-    backlog_ended_ = now;
-  return backlog_ended_ != kNever && now - asks_until_ >= deadline_ - now &&
-         !has_handlers_calls_queued_by(table, backlog_ended_);
+  if (!has_input_ && !has_work_queued_by(parts.entities.table, callers_.round_began(), now))
+    callers_.end_round(now, deadline_, plane.front().client_calls());
+  if (busy) return callers_.must_end();
+  // A later call may be what lets the entity answer.
+  return callers_.is_late(now, deadline_) || !awaits_kept_ports(parts);
 }
 
 void GracefulStop::hand_over(DataPlane& plane) {
@@ -146,7 +154,7 @@ void GracefulStop::hand_over(DataPlane& plane) {
   // The last clients go only when the work is done, because a handler may be using one of them.
   if (parts.standing.others_stay) {
     parts.session_closer.drain(DrainScope::mobile_clients, parts.standing);
-  } else if ((!busy || has_only_later_work(plane)) && !needs_worker) {
+  } else if (may_end_calls(plane, busy) && !needs_worker) {
     parts.session_closer.drain(DrainScope::clients, parts.standing);
   }
   const bool arriving = parts.sessions.scope() >= DrainScope::clients && !calls_ended_;
@@ -154,7 +162,7 @@ void GracefulStop::hand_over(DataPlane& plane) {
     asks_until_ = parts.context.now;
     calls_ended_ = parts.session_closer.calls_ended();
   }
-  bool working = arriving || busy || needs_worker;
+  bool working = arriving || busy || needs_worker || awaits_kept_ports(parts);
   if (!working && calls_ended_ && parts.storage && !outbox_settled_) {
     outbox_settled_ = parts.storage->settle_outbox() && uncommitted_changes(parts) == 0;
     working = !outbox_settled_;
@@ -208,7 +216,8 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   if ((!asked || late) && parts.entities.moves.start_last_hooks()) return "deactivation hooks";
   // The workers of a last node may still answer through ports that they have kept.
   if (parts.standing.others_stay || !asked)
-    parts.session_closer.drain(DrainScope::all, parts.standing);
+    parts.session_closer.drain(DrainScope::all, parts.standing,
+                               parts.remote.workers().needed_for_replies());
   if (asked) return "the replies to open asks";
   if (has_input_) return "the input of its PULL port";
   // No coordinator completes the moves of a node that was removed as failed.
@@ -249,7 +258,8 @@ std::string_view GracefulStop::close(DataPlane& plane) {
     parts.watchers.close();
     plane.cluster().give_up_states();
   }
-  parts.session_closer.drain(DrainScope::clients, parts.standing);
+  parts.session_closer.drain(DrainScope::clients, parts.standing,
+                             parts.remote.workers().needed_for_replies());
   if (parts.standing.left) give_up_broken_links(parts);
   if (const std::string_view work = finish_work(plane); !work.empty()) return work;
   // If all other members have gone, nobody is left to announce the removal.
@@ -300,13 +310,14 @@ Status GracefulStop::outcome(DataPlane& plane) const {
         "their types running until they are handled, or allow more time");
   }
   if (const std::uint64_t kept = parts.hostless.stored(); kept > 0) {
-    add(std::to_string(kept) + " of the accepted tells had no worker, and are dead letters: " +
-        "run `shardbusctl dead-letters --redeliver-all` for their type once it has one");
+    add(std::to_string(kept) +
+        " of the accepted tells had no worker or were interrupted, and are dead letters: " +
+        "run `shardbusctl dead-letters --redeliver-all` for their type once it has a worker");
   }
   const std::size_t open =
       parts.asks.slots().find_all([&](const auto& ask) { return is_awaited(parts, ask); }).size();
   const std::uint64_t unanswered =
-      (waits_for_.empty() ? 0 : open) + faults.asks_cut() - earlier_cut_asks_;
+      (waits_for_.empty() ? 0 : open) + parts.entities.calls.asks_cut() - earlier_cut_asks_;
   if (unanswered > 0) {
     add(std::to_string(unanswered) +
         " of the accepted asks went unanswered: allow as much time as the longest ask");

@@ -13,6 +13,7 @@
 #include "base/model/cluster.hpp"
 #include "base/time.hpp"
 #include "core/delivery/termination_detector.hpp"
+#include "runtime/driver/steady_callers.hpp"
 #include "shardbus/status.hpp"
 
 namespace shardbus::runtime {
@@ -33,6 +34,7 @@ class GracefulStop {
     StopStage stage = StopStage::working;  // for Driver::leave
     Senders senders = Senders::all;
     bool done = false;
+    bool leaves = false;  // until then, Driver::leave has to wait
   };
 
   // Call it every kStepInterval until it is done. Of several deadlines, the earliest counts. The
@@ -49,7 +51,7 @@ class GracefulStop {
   StopStage stage_when_idle(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);
   std::string_view finish_work(DataPlane& plane);
-  bool has_only_later_work(DataPlane& plane);
+  bool may_end_calls(DataPlane& plane, bool busy);
   bool kept_tells_arrived(DataPlane& plane);
   std::string_view close(DataPlane& plane);
   void give_up(DataPlane& plane) const;
@@ -57,8 +59,8 @@ class GracefulStop {
   Progress progress_;
   std::string_view waits_for_ = "the handoff of its shards";
   Time deadline_ = kNever;
-  Time backlog_ended_ = kNever;  // when the work from before the stop was found done
-  Time asks_until_ = kNever;     // later asks do not keep shards here; kNever: not begun
+  SteadyCallers callers_{Time{}, 0};
+  Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
   std::shared_ptr<core::TerminationDetector> detector_ =
       std::make_shared<core::TerminationDetector>();
   bool calls_ended_ = false, outbox_settled_ = false, expects_hooks_ = false;

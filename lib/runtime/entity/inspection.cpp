@@ -77,32 +77,6 @@ bool has_work_queued_by(const EntityTable& table, Time until, Time now) {
   });
 }
 
-bool has_handlers_calls_queued_by(const EntityTable& table, Time until) {
-  const auto matches = [until](const Letter& one) {
-    return one.queued <= until && is_from_handler(one);
-  };
-  return std::ranges::any_of(table.works(), [&](const std::unique_ptr<Work>& work) {
-    return (work->mailbox.find(matches) != nullptr || runs_any(*work, matches)) &&
-           !work->lacks_host();
-  });
-}
-
-std::uint64_t callers_of(const EntityShard& shard, Letters& letters, Time now) {
-  std::uint64_t count = 0;
-  for (const Letter& letter : letters) {
-    // Stored messages and the reads of watches come again by themselves.
-    if (letter.kept.asker() == kNoNode || letter.traits.outbox || letter.traits.reminder ||
-        letter.expired(now) || letter.progress.cancelled ||
-        wire::parse_headers(letter.message().headers).read)
-      continue;
-    const Call* const call = letter.call.get();
-    if (call == nullptr ||
-        (call->slot != 0 ? shard.local() : call->stage == Call::Stage::uncommitted))
-      ++count;
-  }
-  return count;
-}
-
 Remains unreported_in(const EntityShard& shard) {
   Remains remains;
   for (const Cell::Owner& cell : shard.cells) {

@@ -32,12 +32,8 @@ struct Awaited {
 Awaited awaited_in(const Work& work, Time now, Time until = kNever, bool with_client_asks = true);
 // Whether an entity has sent it, and not through its outbox.
 bool is_from_handler(const Letter& letter);
-// These two look at the queued and running messages of the entities that have a host.
+// Whether `awaited_in` finds anything for an entity that has a host.
 bool has_work_queued_by(const EntityTable& table, Time until, Time now);
-bool has_handlers_calls_queued_by(const EntityTable& table, Time until);
-// How many callers wait for these messages. Calls::awaited_at_workers counts the replies that
-// workers owe.
-std::uint64_t callers_of(const EntityShard& shard, Letters& letters, Time now);
 Remains unreported_in(const EntityShard& shard);
 struct EntityActivity {
   bool active = false;

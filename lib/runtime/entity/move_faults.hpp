@@ -30,18 +30,12 @@ class MoveFaults {
   // The node stops with the shard's entities still here.
   void strand(const EntityShard& shard);
   void note_loss(const EntityShard& shard, std::string_view what) { add(shard, false, what); }
-  // Counts the tells among letters that end with their shard.
+  // Counts the tells among letters that end with their shard. An asker hears of that itself.
   void lose_tells(Letters& letters) {
     for (const Letter& letter : letters)
       lost_tells_ += letter.kept.asker() == kNoNode && letter.progress.tick == 0 ? 1 : 0;
   }
-  // For asks that fail because a drain or the node's stop has run out of time.
-  void cut_asks(std::uint64_t count) { asks_cut_ += count; }
-  void count_on(const MoveFaults& former) {
-    lost_tells_ += former.lost_tells_;
-    asks_cut_ += former.asks_cut_;
-  }
-  [[nodiscard]] std::uint64_t asks_cut() const { return asks_cut_; }
+  void count_on(const MoveFaults& former) { lost_tells_ += former.lost_tells_; }
   [[nodiscard]] std::uint64_t lost_tells() const { return lost_tells_; }
 
   // Oldest first.
@@ -56,7 +50,7 @@ class MoveFaults {
   DataContext& context_;
   std::deque<MoveFault> recent_;
   std::uint64_t serial_ = 0;
-  std::uint64_t lost_tells_ = 0, asks_cut_ = 0;
+  std::uint64_t lost_tells_ = 0;
 };
 
 }  // namespace shardbus::runtime

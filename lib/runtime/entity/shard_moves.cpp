@@ -1,7 +1,6 @@
 #include "runtime/entity/shard_moves.hpp"
 
 #include "base/raised.hpp"
-#include "runtime/entity/inspection.hpp"
 #include "wire/lifecycle_codec.hpp"
 
 namespace shardbus::runtime {
@@ -290,12 +289,23 @@ void ShardMoves::discard(EntityShard& shard, Cell& cell, std::string_view why,
   parts_.turns.abandon(work, old, why, host);
 }
 
+// The replies that a worker owes are counted when the shard is detached from it.
+void ShardMoves::count_cut_asks(const EntityShard& shard, Letters& letters) {
+  for (const Letter& letter : letters) {
+    if (letter.traits.outbox || letter.traits.reminder || letter.progress.cancelled) continue;
+    if (letter.call == nullptr) {
+      parts_.calls.count_as_cut(letter.caller());
+    } else if (shard.local() || letter.call->slot == 0) {
+      parts_.calls.count_as_cut(*letter.call);
+    }
+  }
+}
+
 void ShardMoves::count_started_asks(EntityShard& shard) {
-  if (!shard.local()) parts_.faults.cut_asks(parts_.calls.awaited_at_workers(shard.key()));
   for (const Cell::Owner& cell : shard.cells) {
     if (cell->work == nullptr) continue;
     for (const std::shared_ptr<Turn>& turn : cell->work->turns)
-      parts_.faults.cut_asks(callers_of(shard, turn->letters, context_.now));
+      count_cut_asks(shard, turn->letters);
   }
 }
 
@@ -344,8 +354,7 @@ void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
   for (Cell* const cell : cells_of(shard)) {
     if (cell->work == nullptr) continue;
     parts_.faults.lose_tells(cell->work->mailbox);
-    if (parts_.deadlines.out_of_time())
-      parts_.faults.cut_asks(callers_of(shard, cell->work->mailbox, context_.now));
+    if (parts_.deadlines.out_of_time()) count_cut_asks(shard, cell->work->mailbox);
     for (Letters letters = std::move(cell->work->mailbox); !letters.empty();) {
       parts_.turns.refuse(letters.pop(), ReplyView::of(error));
     }

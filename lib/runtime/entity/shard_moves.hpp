@@ -101,6 +101,7 @@ class ShardMoves {
   void discard_all(EntityShard& shard, Backend::Ending ending, std::string_view why);
   void discard_entities(EntityShard& shard, std::string_view why);
   void close(EntityShard& shard);
+  void count_cut_asks(const EntityShard& shard, Letters& letters);
   void count_started_asks(EntityShard& shard);
   void refuse_queued(EntityShard& shard, std::string_view why);
   void lose_saved(EntityShard& shard);

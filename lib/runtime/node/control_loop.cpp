@@ -308,6 +308,7 @@ std::shared_ptr<const ClusterView> ControlLoop::view() const {
   view->hosts = driver_.hosts();
   if (driver_.started()) {
     view->status = driver_.control().status();
+    view->known = driver_.control().known_types();
   } else {
     view->status.self = driver_.self();
   }

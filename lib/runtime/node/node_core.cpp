@@ -537,7 +537,8 @@ Status NodeCore::leave_by(Time deadline) {
     link_->run_and_wait([&](DataPlane& plane) {
       if (stopped()) return;
       const GracefulStop::Progress progress = graceful_.step(plane, deadline, ports_.has_input());
-      if (std::exchange(stage_, progress.stage) != progress.stage) control_->leave(progress.stage);
+      if (progress.leaves && std::exchange(stage_, progress.stage) != progress.stage)
+        control_->leave(progress.stage);
       senders_ = progress.senders;
       done = progress.done;
     });

@@ -36,13 +36,23 @@ bool has_share(const ClusterView& view, const HostedType& type, const NodeTraits
   return std::uint64_t{type.shard_count} * self.capacity >= capacity;
 }
 
+// Every shard may then need the other release, and stay with it.
+bool lacks_a_release(const ClusterView& view, const HostedType& own) {
+  const HostedType* const others = find_hosted(view.known, own.name);
+  const auto is_missing = [&own](const Profile& one) {
+    return std::ranges::count(own.workers.profiles, one) == 0;
+  };
+  return others != nullptr && std::ranges::any_of(others->workers.profiles, is_missing);
+}
+
 // Whether shards of the type are about to come: not while operators or versions hold moves up.
 bool gets_shards(const ClusterView& view, const HostedType& type) {
   const std::vector<control::MemberStatus>& members = view.status.members;
   const auto self = std::find_if(members.begin(), members.end(), [&](const auto& one) {
     return one.member.node.key == view.status.self.key;
   });
-  if (self == members.end() || !has_share(view, type, self->traits)) return false;
+  if (self == members.end() || !has_share(view, type, self->traits) || lacks_a_release(view, type))
+    return false;
   const bool mixed = std::any_of(members.begin(), members.end(), [&](const auto& one) {
     return one.traits.version != self->traits.version;
   });

@@ -20,6 +20,7 @@ struct ClusterView {
   std::vector<HostedType> hosts;                 // of this node
   std::string waits_for{};                       // while it is in no cluster: whom, and why
   Time founded_anew = kNever;                    // when this node founded its lost cluster anew
+  std::vector<HostedType> known{};               // with the workers of the other members
 };
 
 // Why the cluster is not ready from this node's point of view; empty if it is.

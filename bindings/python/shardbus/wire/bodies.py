@@ -264,14 +264,15 @@ class StopLosses(NamedTuple):
 
     states: dict[str, int]  # by type
     tells: int
+    replies: int = 0  # that callers still await through the ports that it has kept
 
 
 def parse_goodbye(envelope: Envelope) -> StopLosses | None:
     if not envelope.body or not isinstance(envelope.body[0], dict):
         return None
-    states, tells, *_ = *envelope.body, 0
+    states, tells, replies, *_ = *envelope.body, 0, 0
     return StopLosses({as_type(name): as_int(count) for name, count in states.items()},
-                      as_int(tells))
+                      as_int(tells), as_int(replies))
 
 
 def parse_drain(envelope: Envelope) -> bool:

@@ -26,11 +26,12 @@ class StopReport:
     undelivered_tells: int = 0  # likewise
     unhandled_tells: int = 0  # to in-memory entities without another host; it had no time for them
     uncounted: bool = False  # it was still getting work, and its node's count did not come in time
+    unanswered_asks: int = 0  # whose reply ports it had kept, and whose callers were still waiting
 
     @property
     def cut_work(self) -> bool:
         return bool(self.abandoned or self.undelivered_replies or self.undelivered_tells
-                    or self.unhandled_tells or self.uncounted)
+                    or self.unhandled_tells or self.uncounted or self.unanswered_asks)
 
     @property
     def clean(self) -> bool:
@@ -49,6 +50,9 @@ class StopReport:
         if self.unhandled_tells:
             parts.append(f"left {self.unhandled_tells} tells unhandled that have no other host; "
                          "stop their senders first, give it more time, or start another worker")
+        if self.unanswered_asks:
+            parts.append(f"left {self.unanswered_asks} asks unanswered whose reply ports it had "
+                         "kept; answer them in on_deactivate, or give it more time")
         if self.uncounted:
             parts.append("may have left tells unhandled, which its node did not count in time; "
                          "check the node's tells_dropped, and give it more time")
@@ -73,7 +77,7 @@ class Losses:
         self._tells_lost_before: int | None = None
         self._queued: list[tuple[int, str]] = []  # of states: position in the outbox, and type
         self.without_host: dict[str, int] = {}  # states that the node could give to nobody
-        self.unhandled_tells = 0
+        self.unhandled_tells = self.unanswered_asks = 0
         self.uncounted = False
         self._handlers: dict[Turn, str] = {}
         self._unsaved: set[Activation] = set()
@@ -103,4 +107,4 @@ class Losses:
         return StopReport(tuple(sorted(self._handlers.values())), dict(states),
                           self._session.replies_cut,
                           0 if before is None else self._tells.lost - before, self.unhandled_tells,
-                          self.uncounted)
+                          self.uncounted, self.unanswered_asks)

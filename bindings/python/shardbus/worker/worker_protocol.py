@@ -136,6 +136,7 @@ class WorkerProtocol(Handler):
             if losses is not None:
                 self.losses.without_host.update(losses.states)
                 self.losses.unhandled_tells = losses.tells
+                self.losses.unanswered_asks = losses.replies
                 self.losses.uncounted = False
             self._node_has_all = True
             self.idle()
