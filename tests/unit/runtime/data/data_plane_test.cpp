@@ -256,6 +256,14 @@ class LateTell : public DataPlaneTest {
     for (const auto& [to, frame] : b_.wire.link) frames.push_back(frame);
     return Envelopes(frames);
   }
+  void outlast_held_wait() {
+    for (Duration waited{}; waited <= b_.plane->config().held_wait; waited += 500ms) {
+      later(500ms);
+      pass(a_);
+      pass(b_);
+      exchange();
+    }
+  }
   void expect_dead_letter() {
     pass(b_);
     const Envelopes sent = sent_to_next_owner();
@@ -273,19 +281,16 @@ TEST_F(LateTell, IsForwardedToTheNextOwner) {
 }
 
 TEST_F(LateTell, BecomesADeadLetterIfNoCoordinatorAnswers) {
-  for (Duration waited{}; waited <= b_.plane->config().held_wait; waited += 500ms) {
-    later(500ms);
-    pass(a_);
-    pass(b_);
-    exchange();
-  }
+  outlast_held_wait();
   expect_dead_letter();
 }
 
-TEST_F(LateTell, BecomesADeadLetterIfItsNodeLeaves) {
+TEST_F(LateTell, WaitsForTheNextOwnerIfItsNodeLeaves) {
   b_.plane->parts().entities.watchdog.begin_leave();
-  later(200ms);
-  expect_dead_letter();
+  outlast_held_wait();
+  const Envelopes sent = sent_to_next_owner();
+  EXPECT_EQ(sent.of(wire::Kind::stream_message).size(), 1U);
+  EXPECT_TRUE(sent.of(wire::Kind::tell).empty());
 }
 
 // Neither a move nor a loss of the shard waits for what the pool has not begun, and the pool never
