@@ -15,8 +15,6 @@ constexpr double kEachAlone = 20'000;
 // What is due beyond this many in flight waits here, and its time runs on.
 constexpr std::uint64_t kInFlightMax = 32'768;
 constexpr std::uint64_t kBetweenClocks = 256;  // asks that are late may share a look at the clock
-// Later than this when the time is over, the rest would take long: the rate cannot be kept.
-constexpr std::chrono::milliseconds kLateMax{100};
 
 class PacedSender final : public Sender {
  public:
@@ -44,7 +42,7 @@ class PacedSender final : public Sender {
       const auto due = start + std::chrono::nanoseconds(static_cast<std::int64_t>(due_ns));
       if (due > now || sent % kBetweenClocks == 0 || sent - ended() >= kInFlightMax)
         now = wait(due, sent);
-      if (now > over && now - due > kLateMax) break;
+      if (now > over && now - due > pace_.late_max) break;
       tally_.late_ns.add(static_cast<std::uint64_t>((now - due).count()));
       send(due);
     }

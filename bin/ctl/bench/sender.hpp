@@ -149,6 +149,8 @@ std::unique_ptr<Sender> make_blocking_sender(std::shared_ptr<shardbus::Messenger
 struct Pace {
   double rate = 0;       // asks per second
   bool poisson = false;  // else with the same time between two
+  // A sender that is later than this when its time is over cannot keep the rate, and gives up.
+  std::chrono::milliseconds late_max{100};
 };
 // Sends each ask when it is due, on a thread of its own, whatever became of those before. Latencies
 // count from when it was due. While 32,768 are in flight it waits, and their time runs on. What is

@@ -22,6 +22,9 @@ using shardbusctl::bench::Sender;
 using shardbusctl::bench::Stamp;
 using shardbusctl::bench::Tally;
 
+// A pause of the machine must not make a paced sender give up.
+constexpr std::chrono::hours kNeverLate{1};
+
 enum class Break { nothing, lose_tell, repeat_tell, swap_tells, fail_ask, refuse_ask, wrong_reply };
 
 // Handles each message at once, but for the 100th one, with which it does what it was told.
@@ -116,7 +119,7 @@ TEST(BenchSender, NoticesWhatBecameOfAsks) {
     const auto broken = [how] { return std::make_shared<Broken>(how); };
     const std::uint64_t errors = how == Break::nothing ? 0 : 1;
     for (const auto& sender : {make_callback_sender(broken(), options(10), false),
-                               make_paced_sender(broken(), options(10), {1e6, true})}) {
+                               make_paced_sender(broken(), options(10), {1e6, true, kNeverLate})}) {
       sender->start(1000);
       run(*sender);
       EXPECT_EQ(sender->tally().asks == 1000, errors == 0) << "it ends at the first error";
@@ -148,8 +151,8 @@ TEST(BenchSender, SendsNoMoreWhenItsTimeIsOver) {
 }
 
 TEST(BenchSender, CountsFromWhenAnAskWasDue) {
-  const auto sender =
-      make_paced_sender(std::make_shared<Broken>(Break::nothing), options(10), {1000, false});
+  const auto sender = make_paced_sender(std::make_shared<Broken>(Break::nothing), options(10),
+                                        {1000, false, kNeverLate});
   const auto begin = shardbusctl::bench::steady_clock::now();
   sender->start(50);
   run(*sender);
