@@ -183,7 +183,8 @@ void World::begin_stop(Node& node) {
   node.stop_deadline = here(node) + config_.leave_timeout;
   act(node, Side::control, [&node, this] {
     // Otherwise `step_exit` declares the leave.
-    if (node.process == nullptr || node.data().parts().remote.wind_down().prepare())
+    const Time until = here(node) + config_.leave_timeout / 2;
+    if (node.process == nullptr || node.data().parts().wind_down.step(until))
       return node.driver->leave(here(node), node.stopping.stage);
     ledger_.count("stops_that_wind_down");
   });

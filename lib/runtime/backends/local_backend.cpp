@@ -47,7 +47,9 @@ std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
 // With one release there is no other node to wait for, so the entity itself refuses what it lacks.
 Pause LocalBackend::route(Work& work, Letter* letter) {
   const TypeReleases& releases = *work.shard->kind.info->releases;
-  return releases.is_sole() ? Pause::none : route_among_releases(work, letter);
+  const Pause pause = releases.is_sole() ? Pause::none : route_among_releases(work, letter);
+  if (pause != Pause::none || letter == nullptr) return pause;
+  return wind_down_.admits(work, *letter) ? Pause::none : Pause::entity;
 }
 
 [[gnu::noinline]] Pause LocalBackend::route_among_releases(Work& work, Letter* letter) {

@@ -8,6 +8,7 @@
 #include "runtime/backends/executor.hpp"
 #include "runtime/backends/local_turn.hpp"
 #include "runtime/backends/release_waits.hpp"
+#include "runtime/backends/wind_down.hpp"
 
 namespace shardbus::runtime {
 
@@ -15,8 +16,13 @@ class LocalBackend final : public Backend {
  public:
   // `executor` may be null.
   LocalBackend(DataContext& context, EntityRuntime& entities, ReleaseNeeds& needs,
-               ReleaseWaits& waits, Executor* executor)
-      : context_(context), entities_(entities), needs_(needs), waits_(waits), executor_(executor) {}
+               ReleaseWaits& waits, WindDown& wind_down, Executor* executor)
+      : context_(context),
+        entities_(entities),
+        needs_(needs),
+        waits_(waits),
+        wind_down_(wind_down),
+        executor_(executor) {}
 
   Pause check(EntityShard& shard) override {
     const TypeReleases& releases = *shard.kind.info->releases;
@@ -72,6 +78,7 @@ class LocalBackend final : public Backend {
   EntityRuntime& entities_;
   ReleaseNeeds& needs_;
   ReleaseWaits& waits_;
+  WindDown& wind_down_;
   Executor* executor_;
   std::queue<Sleeper> in_order_;  // equal delays end in order, and need no heap
   std::priority_queue<Sleeper> sleepers_;

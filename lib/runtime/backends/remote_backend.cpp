@@ -25,11 +25,11 @@ Pause RemoteBackend::check(EntityShard& shard) {
 Pause RemoteBackend::route(Work& work, Letter* letter) {
   routed_ = router_.route(work, letter);
   if (routed_ == nullptr) return Pause::entity;
-  if (routed_->finishing && (letter == nullptr || !stopping_.takes(*routed_, work, *letter)))
+  if (routed_->finishing && (letter == nullptr || !stopping_.admits(*routed_, work, *letter)))
       [[unlikely]]
     return Pause::entity;  // until the worker retires
   if (letter == nullptr) return Pause::none;
-  if (wind_down_.holds_any() && !wind_down_.takes(*routed_, work, *letter)) [[unlikely]]
+  if (!wind_down_.admits(work, *letter)) [[unlikely]]
     return Pause::entity;
   if (letter->traits.suspect) {
     const bool dead = context_.wire->front_is_gone(sessions_.find(routed_->session)->connection);

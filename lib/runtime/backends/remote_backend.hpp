@@ -19,11 +19,12 @@ namespace shardbus::runtime {
 class RemoteBackend final : public Backend {
  public:
   RemoteBackend(DataContext& context, Catalog& catalog, Sessions& sessions, EntityRuntime& entities,
-                ReleaseNeeds& needs, ReleaseWaits& waits, WorkProbes& probes)
+                ReleaseNeeds& needs, ReleaseWaits& waits, WorkProbes& probes, WindDown& wind_down)
       : context_(context),
         catalog_(catalog),
         sessions_(sessions),
         entities_(entities),
+        wind_down_(wind_down),
         workers_(context, catalog, sessions, entities),
         by_turn_(context, sessions, entities, workers_),
         by_shard_(context, sessions, entities, workers_),
@@ -67,7 +68,6 @@ class RemoteBackend final : public Backend {
 
   [[nodiscard]] WorkerDirectory& workers() { return workers_; }
   [[nodiscard]] WorkerBalancer& balancer() { return balancer_; }
-  [[nodiscard]] WindDown& wind_down() { return wind_down_; }
   [[nodiscard]] LastWorkers& last_workers() { return last_workers_; }
   [[nodiscard]] StoppingWorkers& stopping() { return stopping_; }
   [[nodiscard]] Outputs& outputs() { return entities_.outputs; }
@@ -95,13 +95,13 @@ class RemoteBackend final : public Backend {
   Catalog& catalog_;
   Sessions& sessions_;
   EntityRuntime& entities_;
+  WindDown& wind_down_;
   WorkerDirectory workers_;
   TurnProtocol by_turn_;
   ShardProtocol by_shard_;
   WorkerRouter router_;
   WorkerBalancer balancer_{context_, catalog_, entities_.table, workers_};
   LastWorkers last_workers_{context_, catalog_, entities_, workers_};
-  WindDown wind_down_{context_, catalog_, entities_, workers_, by_turn_};
   StoppingWorkers stopping_;
   Suspects suspects_{entities_};
   Worker* routed_ = nullptr;  // by the last `route`, which a turn with messages directly follows

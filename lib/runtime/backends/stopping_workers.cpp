@@ -20,24 +20,27 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
   }
   // A worker without slots has been sent its messages already.
   if (drained || !worker.pools.front()->slots.bounded()) return workers_.retire(worker);
-  Stop& own = stops_[worker.session] = {context_.recent()};
+  stops_.erase(worker.session);
+  const Stop fresh{{context_, catalog_, entities_}, context_.recent()};
+  Stop& own = stops_.emplace(worker.session, fresh).first->second;
   if (!stop.unbounded) {
     const Duration timeout = context_.config.handoff_timeout;
     const Duration time = stop.time ? *stop.time : timeout;
     own.finish_by = context_.now + time - DrainDeadlines::reserve_of(time);
-    if (stop.time) own.ports_until = context_.now + time / 2;
+    if (stop.time) own.winds_down_until = context_.now + time / 2;
     own.count_time = DrainDeadlines::reserve_of(time) / 2;
     own.deactivates_idle_at = context_.now + std::min(timeout, time / 4);
   }
   if (!review(worker, own)) stops_.erase(worker.session);
 }
 
+bool StoppingWorkers::admits(const Worker& worker, Work& work, Letter& letter) {
+  return stops_.at(worker.session).wind_down.admits(work, letter) && takes(worker, work, letter);
+}
+
 bool StoppingWorkers::takes(const Worker& worker, const Work& work, Letter& letter) const {
   const Stop& stop = stops_.at(worker.session);
-  // A durable entity would be deactivated before it has answered the port.
-  if (letter.queued > stop.began && !letter.traits.chained && worker.would_only_keep_ports(work) &&
-      (context_.now < stop.ports_until || catalog_.hosted_elsewhere(letter.kind->info->name)))
-    return false;
+  if (stop.wind_down.leaves_behind(work, letter)) return false;
   if (letter.queued > stop.new_calls_until && worker.last_of.contains(letter.kind->info->index) &&
       work.mailbox.find(is_from_handler) == nullptr)
     return false;
@@ -187,28 +190,20 @@ bool StoppingWorkers::must_count(Worker& worker, Stop& stop) {
          context_.now < std::min(worker.out_of_time, stop.finish_by) + stop.count_time;
 }
 
-bool StoppingWorkers::answers_ports(Worker& worker, Stop& stop) {
-  if (stop.ports_until == Time{}) return false;
-  if (!worker.leaving && context_.now < std::min(stop.ports_until, stop.finish_by) &&
-      entities_.calls.awaits_kept_port(worker.key()))
-    return true;
-  stop.ports_until = {};
-  if (!worker.finishing) return false;
-  for (EntityShard* const shard : entities_.table.shards()) entities_.reschedule(*shard);
-  return false;
-}
-
 bool StoppingWorkers::review(Worker& worker, Stop& stop) {
   const Time now = context_.now;
   const Duration timeout = context_.config.handoff_timeout;
   if (!worker.stops) {  // it has offered its types again
     worker.finishing = worker.awaited = false;
     worker.last_of.clear();
+    stop.wind_down.stop_holding();
     for (const auto& [key, shard] : worker.shards) entities_.reschedule(*shard);
     return false;
   }
   stop.finish_by = std::min(stop.finish_by, entities_.deadlines.patient_until());
-  if (answers_ports(worker, stop)) {
+  const Time winds_down_until = worker.leaving ? now : stop.winds_down_until;
+  if (!stop.wind_down.step(std::min(winds_down_until, stop.finish_by), &worker,
+                           !workers_.node_leaves())) {
     worker.finishing = worker.awaited = true;
     return true;
   }

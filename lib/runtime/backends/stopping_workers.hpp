@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "runtime/backends/wind_down.hpp"
 #include "runtime/backends/worker_directory.hpp"
 #include "runtime/net/work_probes.hpp"
 #include "wire/workforce_codec.hpp"
@@ -24,7 +25,8 @@ class StoppingWorkers {
 
   // `drained`: its session takes no more turns.
   void on_stop(Worker& worker, const wire::WorkerStop& stop, bool drained);
-  // Whether a worker that is finishing gets this message of that entity.
+  // Whether a worker that is finishing gets this message of that entity now, or at all.
+  bool admits(const Worker& worker, Work& work, Letter& letter);
   [[nodiscard]] bool takes(const Worker& worker, const Work& work, Letter& letter) const;
   // Whether a last worker has entities to deactivate, or has yet to handle what hooks have sent.
   [[nodiscard]] bool has_work_for_hooks() const;
@@ -37,11 +39,11 @@ class StoppingWorkers {
 
  private:
   struct Stop {
+    WindDown wind_down;
     Time began{}, finish_by = kNever, deactivates_idle_at = kNever;
     WorkProbes::Detector detector = std::make_shared<core::TerminationDetector>();
     Duration count_time{};  // how long its report may wait for the other last hosts
-    Time
-        ports_until{};  // its durable entities stay so long to answer the ports that they have kept
+    Time winds_down_until{};
     Time chains_end = kNever;       // takes the place of a deadline that the worker lacks
     Time new_calls_until = kNever;  // later ones would start new chains and hooks without end
     std::uint64_t calls_before_hooks = 0;  // see Worker::calls
@@ -62,7 +64,6 @@ class StoppingWorkers {
   bool must_serve(const Worker& worker, Stop& stop);
   void serve(Worker& worker, Stop& stop);
   // Whether a worker that has run out of time has to wait for tells that its report must include.
-  bool answers_ports(Worker& worker, Stop& stop);
   bool must_count(Worker& worker, Stop& stop);
   void deactivate_idle(const Worker& worker);
   // Returns whether the worker is still needed.

@@ -87,7 +87,6 @@ void TurnProtocol::invoke(const Worker& worker, const wire::TurnHead& head, Turn
   std::forward_list<std::string> traced_headers;
   for (const Letter& letter : turn.letters) {
     const wire::Message& message = letter.message();
-    if (worker.keeps_port_of(letter)) letter.call->keeps_port = true;
     order.calls.push_back({entities_.calls.assign(letter.call.get(), worker.key()), message.method,
                            workers_.time_left_ms(letter), message.headers,
                            turn.payload_of(letter)});
@@ -338,12 +337,7 @@ bool TurnProtocol::notes_misfit(const Turn& turn) {
 void TurnProtocol::note_deferred(const Turn& turn) {
   for (const Letter& letter : turn.letters) {
     if (!letter.call || letter.call->slot == 0 || letter.traits.outbox) continue;
-    WorkerActivation& activation = *activations_.of(*turn.cell);
-    activation.defer(letter.call);
-    if (turn.durable && turn.kind == Turn::Kind::invoke && context_.config.test == nullptr) {
-      letter.call->keeps_port = true;
-      activation.worker->on_kept_port(letter);
-    }
+    activations_.of(*turn.cell)->defer(letter.call);
     EntityState& state = turn.cell->work->state;
     if (state.stop_reason(false) == StopReason::moved) state.on_used();
   }

@@ -46,7 +46,6 @@ class TurnProtocol {
   };
   [[nodiscard]] Sender sender_of(std::uint64_t session, const wire::Message& message) const;
   void on_worker_gone(std::uint64_t session);
-  [[nodiscard]] bool is_open(std::uint64_t turn) const { return sent_.contains(turn); }
 
  private:
   struct Sent {

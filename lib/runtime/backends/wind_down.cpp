@@ -1,70 +1,141 @@
 #include "runtime/backends/wind_down.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "wire/headers.hpp"
 
 namespace shardbus::runtime {
+namespace {
 
-bool WindDown::is_canary(const Worker& worker) const {
-  const auto has_more = [&](std::uint32_t index) {
-    const TypeInfo& type = catalog_.at(index);
-    if (!catalog_.hosted_elsewhere(type.name)) return false;  // see LastWorkers
-    const std::uint64_t own = worker.profiles.at(index).release;
-    const std::vector<Profile>& others = catalog_.known(type.name)->workers.profiles;
-    return !others.empty() && std::ranges::all_of(others, [&](const Profile& other) {
-      return other.release != own && type.releases->gaps_of(other.release) != nullptr;
-    });
-  };
-  return !worker.leaving && !worker.stops && std::ranges::any_of(worker.types, has_more);
+bool is_save_request(const Letter& letter) {
+  return letter.message().method == kSaveMethod;
 }
 
-bool WindDown::takes(const Worker& worker, const Work& work, Letter& letter) const {
-  const bool leaves = left_at_ != kNever;
-  if (leaves && !catalog_.hosted_elsewhere(letter.kind->info->name)) return true;
-  const auto is_awaited_here = [this](const Letter& one) {
-    return one.traits.chained &&
-           std::ranges::any_of(wire::parse_chain(wire::parse_headers(one.message().headers).chain),
-                               [this](const auto& link) { return turns_.is_open(link.turn); });
+}  // namespace
+
+// A second host of its release is no help, because that one may be stopping at the same moment.
+bool WindDown::has_canary(const Worker* worker) const {
+  return std::ranges::any_of(entities_.table.kinds(), [&](const EntityKind& kind) {
+    if (kind.info == nullptr) return false;
+    const TypeInfo& type = *kind.info;
+    const HostedType* const others = catalog_.known(type.name);
+    if (others == nullptr || (others->hosts_elsewhere.empty() && !others->member_leaves))
+      return false;
+    const auto is_ahead = [&](const Profile& own) {
+      const auto of_another = [&own](const auto& gaps) { return gaps.first != own.release; };
+      return std::ranges::any_of(type.releases->gaps(), of_another) ||
+             catalog_.leaver_has_other_release(type);
+    };
+    if (worker == nullptr) return std::ranges::any_of(type.workers.profiles, is_ahead);
+    return worker->types.contains(type.index) && is_ahead(worker->profiles.at(type.index));
+  });
+}
+
+Time WindDown::oldest_handler(const Worker* worker) const {
+  Time oldest = kNever;
+  for (const std::unique_ptr<Work>& work : entities_.table.works()) {
+    if (work->turns.empty()) continue;
+    const Turn& turn = *work->turns.front();
+    if (turn.kind == Turn::Kind::deactivate || work->shard->kind.info->name.starts_with('$'))
+      continue;
+    if (worker == nullptr || worker->runs(turn)) oldest = std::min(oldest, turn.since);
+  }
+  return oldest;
+}
+
+bool WindDown::step(Time until, const Worker* worker, bool gets_shards) {
+  const Time now = context_.now;
+  if (ended_ != kNever) {  // a type may have lost its other hosts
+    if (holds_ && std::exchange(news_, catalog_.news()) != catalog_.news()) reschedule_all();
+    return true;
+  }
+  began_ = std::min(began_, now);
+  until_ = until;
+  const auto before = std::tuple(canary_, awaits_peers_);
+  const bool has_keepers = std::ranges::any_of(
+      entities_.table.kinds(), [](const EntityKind& kind) { return kind.methods.keep_ports; });
+  const bool owes = has_keepers && entities_.calls.awaits_kept_port(
+                                       worker ? std::optional(worker->key()) : std::nullopt);
+  canary_ = gets_shards && has_canary(worker);
+  const Time oldest = canary_ ? oldest_handler(worker) : kNever;
+  awaits_peers_ =
+      canary_ && entities_.deadlines.cutoff() != kNever && entities_.watchdog.peer_leaves();
+  awaits_earlier_work_ = owes || awaits_peers_ || oldest <= began_;
+  if (now >= until || (!awaits_earlier_work_ && oldest == kNever)) {
+    ended_ = now;
+    if (worker != nullptr) canary_ = false;  // it retires at once, unless it is a last host
+  }
+  if (holds_ && (ended_ != kNever || before != std::tuple(canary_, awaits_peers_)))
+    reschedule_all();
+  holds_ = has_keepers || canary_;
+  return ended_ != kNever;
+}
+
+void WindDown::stop_holding() {
+  if (std::exchange(holds_, false)) reschedule_all();
+}
+
+bool WindDown::is_awaited_here(const Letter& letter) const {
+  const auto runs = [this](const wire::ChainLink& link) {
+    const TypeInfo* const type = catalog_.find(link.type);
+    const std::optional<ShardId> id = type == nullptr ? std::nullopt : type->find_shard(link.id);
+    const auto* const shards = id ? &entities_.table.kind(*type).shards : nullptr;
+    if (!id || id->value >= shards->size() || (*shards)[id->value] == nullptr) return false;
+    const Cell* const cell = (*shards)[id->value]->cells.find(link.id);
+    return cell != nullptr && cell->work != nullptr &&
+           std::ranges::count(cell->work->turns, link.turn, &Turn::number) > 0;
   };
-  // Quick calls need not wait for a long handler. Another node's handler may hold up one of ours.
-  const bool is_quick = letter.method().elapsed.mean() < entities_.deadlines.long_handler() / 10;
-  const bool passes =
-      !has_canary_ || (!leaves && is_quick && (runs_earlier_handler_ || letter.traits.chained));
-  return (passes && !worker.would_only_keep_ports(work)) ||
-         work.mailbox.find(is_awaited_here) != nullptr;
+  return letter.traits.chained &&
+         std::ranges::any_of(wire::parse_chain(wire::parse_headers(letter.message().headers).chain),
+                             runs);
+}
+
+// Another message behind it may be what lets the entity answer. But a steady mix of both would
+// never end, so that counts only for half of the time.
+bool WindDown::adds_port(const Work& work, const Letter& letter) const {
+  if (!letter.may_keep_port()) return false;
+  if (letter.queued <= began_ && !catalog_.hosted_elsewhere(letter.kind->info->name)) return false;
+  const auto is_other = [](const Letter& one) {
+    return !one.may_keep_port() && !is_save_request(one);
+  };
+  return ended_ != kNever || context_.now - began_ >= until_ - context_.now ||
+         work.mailbox.find(is_other) == nullptr;
+}
+
+// Quick calls need not wait for a long handler, nor do those that might expire meanwhile. Another
+// node's handler may hold up one of ours.
+bool WindDown::delays_canary(Letter& letter) const {
+  if (!canary_ || ended_ != kNever) return canary_;
+  const Duration takes = letter.method().elapsed.mean();
+  const bool is_quick = takes < entities_.deadlines.long_handler() / 10;
+  if (letter.traits.chained && (is_quick || awaits_peers_)) return false;
+  const bool is_urgent = letter.kept.asker() != kNoNode && !letter.traits.outbox &&
+                         letter.kept.deadline() - takes < until_;
+  return !awaits_earlier_work_ || !(is_quick || is_urgent);
+}
+
+bool WindDown::takes(const Work& work, Letter& letter) const {
+  const std::string& type = letter.kind->info->name;
+  if (type.starts_with('$') || is_save_request(letter) || letter.progress.admitted) return true;
+  if (ended_ != kNever && !catalog_.hosted_elsewhere(type)) return true;
+  return (!delays_canary(letter) && !adds_port(work, letter)) ||
+         work.mailbox.find([this](const Letter& one) { return is_awaited_here(one); }) != nullptr;
+}
+
+// The reply through a kept port leaves only after a save, which has no place in any sender's order.
+bool WindDown::admits_while_holding(Work& work, Letter& letter) {
+  if (takes(work, letter)) return true;
+  if (is_save_request(*work.mailbox.front()) || work.mailbox.find(is_save_request) == nullptr)
+    return false;
+  for (Letters held = work.mailbox.take_if(std::not_fn(is_save_request)); !held.empty();)
+    work.mailbox.push(held.pop());
+  entities_.table.schedule(work);
+  return false;
 }
 
 void WindDown::reschedule_all() {
   for (EntityShard* const shard : entities_.table.shards()) entities_.reschedule(*shard);
-}
-
-bool WindDown::prepare() {
-  began_ = std::min(began_, context_.now);
-  bool canary = false, runs = false, owes = false;
-  for (const auto& [session, worker] : workers_.all()) {
-    canary = canary || is_canary(worker);
-    runs = runs || worker.invokes > 0;
-    if (worker.port_keepers.empty()) continue;
-    holds_ = true;
-    owes = owes || entities_.calls.awaits_kept_port(worker.key());
-  }
-  holds_ = holds_ || canary;
-  if (std::exchange(has_canary_, canary) && !canary) reschedule_all();
-  const auto is_earlier = [this](const std::unique_ptr<Work>& work) {
-    return !work->turns.empty() && work->turns.front()->since <= began_;
-  };
-  runs_earlier_handler_ =
-      canary && (owes || (runs && std::ranges::any_of(entities_.table.works(), is_earlier)));
-  return !owes && !(canary && runs);
-}
-
-// A shard that is still here after the handoff timeout may have nowhere to go.
-void WindDown::on_leaving() {
-  if (!holds_) return;
-  left_at_ = std::min(left_at_, context_.now);
-  holds_ = context_.now - left_at_ < context_.config.handoff_timeout;
-  if (std::exchange(news_, catalog_.news()) != catalog_.news() || !holds_) reschedule_all();
 }
 
 }  // namespace shardbus::runtime

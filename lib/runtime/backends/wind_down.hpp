@@ -1,45 +1,52 @@
-// Finishes the work in a stopping node's workers that would fail once its shards move.
+// Finishes the work of a stopping node or worker that would fail once its entities move.
 #pragma once
 
-#include "runtime/backends/turn_protocol.hpp"
+#include "runtime/backends/worker.hpp"
+#include "runtime/entity/entity_runtime.hpp"
 
 namespace shardbus::runtime {
 
-// There are two kinds. A durable entity can answer a kept reply port only while it is active. And
-// any handler may need a canary, which is a worker with something that all hosts of the other nodes
-// lack, but no shard comes to a leaving node. Calls that would add to such work move with their
-// shards.
+// There are two kinds. A durable entity can answer a kept reply port only while it is active. And a
+// handler may need a canary, which is a host with something that another release lacks, but no
+// shard comes to a host that has retired. Calls that would add to such work wait for the next host.
 class WindDown {
  public:
-  WindDown(DataContext& context, Catalog& catalog, EntityRuntime& entities,
-           WorkerDirectory& workers, const TurnProtocol& turns)
-      : context_(context),
-        catalog_(catalog),
-        entities_(entities),
-        workers_(workers),
-        turns_(turns) {}
+  WindDown(DataContext& context, Catalog& catalog, EntityRuntime& entities)
+      : context_(context), catalog_(catalog), entities_(entities) {}
 
-  // Call it from the start of the stop. Returns whether that work is done, so that the node may
-  // leave.
-  bool prepare();
-  // Call it from then on, also if the node could not wait for that.
-  void on_leaving();
-  [[nodiscard]] bool holds_any() const { return holds_; }
-  // Whether that worker gets this message of that entity, while any are held.
-  [[nodiscard]] bool takes(const Worker& worker, const Work& work, Letter& letter) const;
+  // Call it from the start of the stop, with the worker or with null for the whole node. Returns
+  // true from the moment that the work is done or `until` has come. A canary gains nothing by
+  // waiting unless its node still `gets_shards`.
+  bool step(Time until, const Worker* worker = nullptr, bool gets_shards = true);
+  // Lets all calls run again.
+  void stop_holding();
+
+  // Whether this message may start. If not, the entity is scheduled again or moves.
+  bool admits(Work& work, Letter& letter) { return !holds_ || admits_while_holding(work, letter); }
+  // Whether the message is left to the next host for good.
+  [[nodiscard]] bool leaves_behind(const Work& work, Letter& letter) const {
+    return holds_ && ended_ != kNever && !takes(work, letter);
+  }
+  [[nodiscard]] Time ended() const { return ended_; }
 
  private:
-  [[nodiscard]] bool is_canary(const Worker& worker) const;
+  bool admits_while_holding(Work& work, Letter& letter);
+  [[nodiscard]] bool takes(const Work& work, Letter& letter) const;
+  [[nodiscard]] bool adds_port(const Work& work, const Letter& letter) const;
+  [[nodiscard]] bool delays_canary(Letter& letter) const;
+  [[nodiscard]] bool is_awaited_here(const Letter& letter) const;
+  [[nodiscard]] bool has_canary(const Worker* worker) const;
+  [[nodiscard]] Time oldest_handler(const Worker* worker) const;
   void reschedule_all();
 
   DataContext& context_;
   Catalog& catalog_;
   EntityRuntime& entities_;
-  WorkerDirectory& workers_;
-  const TurnProtocol& turns_;
-  Time began_ = kNever, left_at_ = kNever;
+  Time began_ = kNever, until_ = kNever, ended_ = kNever;
   std::uint64_t news_ = 0;  // of the catalog, as last seen
-  bool holds_ = false, has_canary_ = false, runs_earlier_handler_ = false;
+  bool holds_ = false, canary_ = false;
+  bool awaits_peers_ = false;         // their handlers may need the canary too
+  bool awaits_earlier_work_ = false;  // so a new call does not make the wait longer
 };
 
 }  // namespace shardbus::runtime

@@ -1,6 +1,7 @@
 // One attached worker, as its node knows it.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -62,20 +63,9 @@ struct Worker {
     return *pools[pool_of(letter.kind->info->name, letter.message().method)];
   }
 
-  [[nodiscard]] bool keeps_port_of(const Letter& letter) const {
-    return !port_keepers.empty() && letter.kept.asker() != kNoNode && !letter.traits.outbox &&
-           port_keepers.contains(method_key(letter));
-  }
-  // Any other message may be what lets the entity answer.
-  [[nodiscard]] bool would_only_keep_ports(const Work& work) const {
-    return work.mailbox.find([this](const Letter& one) { return !keeps_port_of(one); }) == nullptr;
-  }
-  void on_kept_port(const Letter& letter) {
-    constexpr std::size_t kMethodsMax = 1024;
-    if (port_keepers.size() < kMethodsMax) port_keepers.insert(method_key(letter));
-  }
-  static std::uint64_t method_key(const Letter& letter) {
-    return std::uint64_t{letter.kind->info->index} << 32 | method_hash(letter.message().method);
+  // For a worker that has declared its slots.
+  [[nodiscard]] bool runs(const Turn& turn) const {
+    return std::ranges::count(pools, turn.claim.host, &std::unique_ptr<Host>::get) > 0;
   }
 
   void on_ended(const Turn& turn) {
@@ -109,8 +99,7 @@ struct Worker {
   std::uint64_t calls = 0;     // tells and asks that it has sent
   std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
   std::vector<std::unique_ptr<Host>> pools;     // at least one
-  std::set<std::uint64_t> port_keepers;  // the methods of durable types that have kept a reply port
-  std::size_t failed_ports = 0;          // of such methods, since its stop began
+  std::size_t failed_ports = 0;                 // of durable entities, since its stop began
   CallMeter meter;
   WorkerPings pings;
   WorkerDrops drops;

@@ -35,7 +35,7 @@ struct Call {
   bool reply_stored = false;
   bool on_record = false;   // the store may have its operation id
   bool writes = false;      // its durable turn may have changed the entity
-  bool keeps_port = false;  // a durable entity in a worker answers after its turn, or is likely to
+  bool keeps_port = false;  // a durable entity answers after its turn, or is likely to
   std::uint64_t shard = 0;  // see EntityShard::key
   std::string entity;
   Caller caller;                // until it is answered

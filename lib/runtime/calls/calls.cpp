@@ -296,16 +296,11 @@ std::size_t Calls::awaiting(NodeKey worker) const {
   return callers;
 }
 
-bool Calls::awaits_kept_port(NodeKey worker) const {
+bool Calls::awaits_kept_port(std::optional<NodeKey> worker) const {
   return asks_.slots().any([&](const Asks::Ask& ask) {
-    return ask.target == worker && ask.origin.call->keeps_port && callers_of(*ask.origin.call) > 0;
-  });
-}
-
-bool Calls::awaits_durable_reply() const {
-  return asks_.slots().any([this](const Asks::Ask& ask) {
     const Call* const call = ask.origin.call;
-    return call != nullptr && call->stage == Call::Stage::committed && callers_of(*call) > 0;
+    return call != nullptr && call->keeps_port && (!worker || ask.target == *worker) &&
+           callers_of(*call) > 0;
   });
 }
 

@@ -273,6 +273,13 @@ bool Catalog::expects_workers(const TypeInfo& type) const {
          found->second.any_absent(*type.releases, context_.now);
 }
 
+bool Catalog::leaver_has_other_release(const TypeInfo& type) const {
+  const HostedType* const others = known(type.name);
+  const auto found = expected_.find(type.name);
+  return others != nullptr && others->member_leaves && found != expected_.end() &&
+         found->second.any_absent(*type.releases, context_.now);
+}
+
 bool Catalog::set_stored_releases(const std::string& type, TypeReleases::Stored stored) {
   const bool changed = releases_[type].set_stored(std::move(stored), true);
   if (changed) release_news_.insert(type);

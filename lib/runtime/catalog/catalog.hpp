@@ -122,6 +122,8 @@ class Catalog {
   void presume_releases(const std::string& type, TypeReleases::Stored stored);
   // Whether a release that does not run may only be reconnecting after the stop of its node.
   [[nodiscard]] bool expects_workers(const TypeInfo& type) const;
+  // Whether a member that is leaving had a release which no other one runs.
+  [[nodiscard]] bool leaver_has_other_release(const TypeInfo& type) const;
   // Returns whether that has changed anything.
   bool set_stored_releases(const std::string& type, TypeReleases::Stored stored);
   void begin_reading_releases(const std::string& type) { releases_[type].begin_read(); }

@@ -27,10 +27,11 @@ struct DataParts {
   EntityRuntime entities{context, asks, node, executor != nullptr};
   ReleaseNeeds needs{context, catalog};
   ReleaseWaits waits{context, catalog, entities};
-  LocalBackend local{context, entities, needs, waits, executor};
+  WindDown wind_down{context, catalog, entities};
+  LocalBackend local{context, entities, needs, waits, wind_down, executor};
   WorkProbes probes{context, links,
                     [this](const WorkProbe& probe) { return survey_work(*this, probe); }};
-  RemoteBackend remote{context, catalog, sessions, entities, needs, waits, probes};
+  RemoteBackend remote{context, catalog, sessions, entities, needs, waits, probes, wind_down};
   ShardTable shards{context, catalog, links};
   HeldQueues held{context, shards, asks};
   Regions regions{context, links, asks, shards, held, entities};

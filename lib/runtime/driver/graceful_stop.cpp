@@ -54,8 +54,18 @@ std::uint64_t kept_in_regions(DataParts& parts) {
 bool awaits_kept_ports(DataParts& parts) {
   const DrainDeadlines& deadlines = parts.entities.deadlines;
   return !parts.standing.others_stay && deadlines.patient_until() != kNever &&
-         !deadlines.out_of_time() && parts.context.config.test == nullptr &&
-         parts.entities.calls.awaits_durable_reply();
+         !deadlines.out_of_time() && parts.entities.calls.awaits_kept_port();
+}
+
+// The handoff may need the second half of the time. A shard that is still here after the handoff
+// timeout may have nowhere to go.
+bool wind_down(DataParts& parts, Time began, Time deadline) {
+  const Time now = parts.context.now;
+  const Duration timeout = parts.context.config.handoff_timeout;
+  const Time until = began + (deadline == kNever ? timeout : (deadline - began) / 2);
+  if (!parts.wind_down.step(parts.standing.leaving ? now : until)) return false;
+  if (now - parts.wind_down.ended() >= timeout) parts.wind_down.stop_holding();
+  return true;
 }
 
 // The node needs waves only if it has shards that would end with it.
@@ -111,12 +121,7 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   deadline_ = std::min(deadline_, deadline);
   parts.entities.deadlines.leave_by(deadline_);
   parts.hostless.step(deadline_);
-  // The handoff may need the second half of the time.
-  const bool late =
-      deadline_ == kNever ? parts.entities.deadlines.forced() : callers_.is_late(now, deadline_);
-  progress_.leaves =
-      progress_.leaves || parts.standing.leaving || late || parts.remote.wind_down().prepare();
-  if (progress_.leaves) parts.remote.wind_down().on_leaving();
+  progress_.leaves = wind_down(parts, callers_.began(), deadline_);
   if (parts.standing.handed_over) {
     waits_for_ = close(plane);
   } else if (parts.standing.leaving) {

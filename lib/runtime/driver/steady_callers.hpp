@@ -22,6 +22,7 @@ class SteadyCallers {
     must_end_ = must_end_ || is_late(now + took, deadline);
   }
 
+  [[nodiscard]] Time began() const { return began_; }
   [[nodiscard]] Time round_began() const { return round_began_; }
   [[nodiscard]] bool must_end() const { return must_end_; }
   // Whether that time is in the second half.

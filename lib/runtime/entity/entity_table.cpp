@@ -23,6 +23,11 @@ void Letter::look_up_method() {
   progress.method = &kind->methods.of(message().method);
 }
 
+bool Letter::may_keep_port() const {
+  return kind->methods.keep_ports && kept.asker() != kNoNode && !traits.outbox &&
+         kind->methods.of(message().method).keeps_ports;
+}
+
 bool Letter::is_durable_tell() const {
   const std::string_view name = message().method;
   return kind->durable != nullptr && kept.asker() == kNoNode && progress.tick == 0 &&

@@ -15,7 +15,8 @@ struct MethodLoad {
   core::TimeEstimate held;     // until a call leaves its slot
   core::TimeEstimate elapsed;  // until it ends
   core::ReplyBudget replies;
-  bool suspends = false;  // a call has released its slot before its end
+  bool suspends = false;     // a call has released its slot before its end
+  bool keeps_ports = false;  // a call of a durable entity has ended without its reply
   // For operators. The first two are estimated from samples.
   std::uint64_t calls = 0;
   double wait_seconds = 0;
@@ -38,6 +39,8 @@ class MethodTable {
     return last_->second;
   }
   [[nodiscard]] const Methods& all() const { return methods_; }
+
+  bool keep_ports = false;  // whether any of them does
 
  private:
   [[gnu::noinline]] Methods::value_type& find(std::string_view name) {

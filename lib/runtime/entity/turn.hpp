@@ -70,6 +70,7 @@ struct Letter {
   [[nodiscard]] const wire::Message& message() const { return kept.message(); }
   // 0 unless it came from a client's session.
   [[nodiscard]] std::uint32_t client() const { return wire::client_tag(message().flags); }
+  [[nodiscard]] bool may_keep_port() const;
   MethodLoad& method() {
     if (progress.method == nullptr) look_up_method();
     return *progress.method;

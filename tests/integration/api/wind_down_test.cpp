@@ -1,0 +1,122 @@
+// A leave first finishes the work that would fail once the node's entities have moved.
+#include <gtest/gtest.h>
+
+#include <shardbus/define.hpp>
+#include <shardbus/store.hpp>
+
+#include "durable_fixture.hpp"
+
+namespace wind_down_test {
+
+using namespace shardbus;
+using namespace std::chrono_literals;
+using test::eventually;
+
+constexpr int kRooms = 16;  // some of them are in every shard
+
+struct Desk {
+  std::promise<ReplyPort<int>> port;
+  std::atomic<bool> booking = false, open = false;
+};
+
+struct Keep {};
+struct Clean {};
+struct Price {};
+struct Book {};
+
+struct Room {
+  static constexpr auto kDefinition =
+      define("room", method<Keep, int>("keep"), method<Clean, int>("clean"));
+
+  explicit Room(Desk* shared) : desk(shared) {}
+  void handle(const Keep& /*message*/, const ReplyPort<int>& port) const {
+    desk->port.set_value(port);
+  }
+  int handle(const Clean& /*message*/) { return ++state; }
+
+  Desk* desk;
+  int state = 0;
+};
+
+struct Canary : Room {
+  static constexpr auto kDefinition =
+      define("room", method<Keep, int>("keep"), method<Clean, int>("clean"),
+             method<Price, int>("price"), method<Book, int>("book"));
+
+  using Room::handle;
+  using Room::Room;
+  static int handle(const Price& /*message*/) { return 1; }
+  Task<int> handle(const Book& /*message*/, Context& context) const {
+    desk->booking = true;
+    while (!desk->open) co_await context.sleep(1ms);
+    int total = 0;
+    for (int i = 0; i < kRooms; ++i) {
+      const auto room = context.entity<Canary>(std::to_string(i));
+      total += (co_await room.ask_async(Price{}, 120s)).value();
+    }
+    co_return total;
+  }
+};
+
+// The parameter is the number of handler threads.
+class WindDown : public testing::TestWithParam<std::uint32_t> {
+ protected:
+  template <class Entity>
+  Node start(const char* name, std::uint32_t shards) {
+    NodeOptions options{.name = name, .listen = "tcp://127.0.0.1:0", .workers = GetParam()};
+    options.log = [](LogLevel, std::string_view, std::string_view) {};
+    options.store.custom = store_;
+    options.store.lease_time = 60s;
+    if (!seed_.empty()) options.seeds = {seed_};
+    Node node = Node::start(options).value();
+    if (seed_.empty()) seed_ = node.listen_address();
+    node.host<Entity>({.shard_count = shards}, construct_with(&desk_)).check();
+    node.wait_ready(60s, ++members_).check();
+    lobby(node).ask(Clean{}, 60s).value();
+    return node;
+  }
+  static TypedRef<Canary> lobby(const Node& node) { return node.entity<Canary>("lobby"); }
+  template <class Message>
+  static std::future<Result<int>> ask(const Node& node) {
+    return std::async(std::launch::async, [&node] { return lobby(node).ask(Message{}, 120s); });
+  }
+  static std::future<Status> leave(Node& node, milliseconds deadline) {
+    return std::async(std::launch::async, [&node, deadline] { return node.leave(deadline); });
+  }
+
+  Desk desk_;
+
+ private:
+  std::shared_ptr<Store> store_ = open_store({.url = "memory"}, "shardbus").value();
+  std::string seed_;
+  std::uint32_t members_ = 0;
+};
+
+TEST_P(WindDown, ADurableEntityStaysUntilItHasAnsweredItsKeptPort) {
+  Node a = start<Room>("a", 1);
+  const Node b = start<Room>("b", 1);
+  auto reply = ask<Keep>(b);
+  const ReplyPort<int> port = desk_.port.get_future().get();
+  auto left = leave(a, 120s);
+  EXPECT_EQ(left.wait_for(1s), std::future_status::timeout);
+  EXPECT_EQ(lobby(b).ask(Clean{}, 60s).value(), 3);
+  port.answer(7).check();
+  EXPECT_EQ(reply.get().value(), 7);
+  EXPECT_EQ(left.get().text(), "");
+}
+
+TEST_P(WindDown, TheHandlerOfACanaryReachesItsNewMethodsOnOtherNodes) {
+  const Node old = start<Room>("old", 4);
+  Node canary = start<Canary>("canary", 4);
+  auto reply = ask<Book>(old);
+  ASSERT_TRUE(eventually([this] { return desk_.booking.load(); }));
+  auto left = leave(canary, 60s);
+  EXPECT_EQ(left.wait_for(1s), std::future_status::timeout);
+  desk_.open = true;
+  EXPECT_EQ(reply.get().value(), kRooms);
+  EXPECT_EQ(left.get().text(), "");
+}
+
+INSTANTIATE_TEST_SUITE_P(Threads, WindDown, testing::Values(0, 2));
+
+}  // namespace wind_down_test
