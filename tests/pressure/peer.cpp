@@ -3,7 +3,8 @@
 //
 // usage: pressure_peer node NAME THREADS BUFFERED_MESSAGES [SEED]   (THREADS "none": hosts nothing)
 //        pressure_peer client smart|simple ADDRESS
-// commands: tell COUNT ENTITIES MICROSECONDS BYTES, flush MILLISECONDS, fill, stop, abort, exit
+// commands: tell COUNT ENTITIES MICROSECONDS BYTES, flush MILLISECONDS, fill, stop, hurry, abort,
+// exit
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
@@ -107,7 +108,7 @@ Status tell_many(const std::shared_ptr<shardbus::Messenger>& via) {
 std::string obey(const std::shared_ptr<shardbus::Messenger>& via,
                  const std::function<Status(std::chrono::milliseconds)>& flush) {
   std::string command;
-  while (std::cin >> command && command != "stop" && command != "abort") {
+  while (std::cin >> command && command != "stop" && command != "hurry" && command != "abort") {
     if (command == "exit") std::exit(EXIT_SUCCESS);  // NOLINT(concurrency-mt-unsafe): under test
     std::int64_t timeout = 0;
     if (command == "flush") std::cin >> timeout;
@@ -139,8 +140,9 @@ int run_node(const std::vector<std::string>& given) {
   }
   node.wait_ready(60s).check();
   std::cout << node.listen_address() << std::endl;
-  obey(node.messenger(), [](std::chrono::milliseconds) { return Status(); });
-  const Status left = node.leave(60s);
+  const std::string last =
+      obey(node.messenger(), [](std::chrono::milliseconds) { return Status(); });
+  const Status left = node.leave(last == "hurry" ? 5s : 60s);
   if (!left) std::cerr << left.message() << std::endl;
   return left ? EXIT_SUCCESS : 6;
 }

@@ -96,7 +96,7 @@ def test_a_leaving_node_reports_replies_that_nobody_read():
     with (Sinks("inline") as cluster,
           RawPeer(cluster.owner.address, RCVHWM=1, RCVBUF=1 << 16) as deaf):
         fill_socket(cluster, deaf, 6, SIZE)
-        cluster.owner.daemon.terminate()
-        assert cluster.owner.daemon.wait(120) == 6  # at its deadline
+        # The deadline must come before TCP drops the stalled connection, which takes 30 s.
+        assert cluster.owner.daemon.end("hurry") == 6
         cluster.owner.daemon.wait_for_log("did not read its replies")
         assert "membership.left_unheard" in cluster.owner.daemon.log()
