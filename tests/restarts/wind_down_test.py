@@ -1,14 +1,17 @@
 """A stop first finishes the work that would fail once its entities have moved."""
 
 import asyncio
+import collections
+import re
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 
 import pytest
 import shardbus
-from cluster import PATIENT, Cluster
+from cluster import Cluster
+from daemons import SOURCE
 from postgres import Postgres
-from steady_load_test import calls_during
+from steady_load_test import FLAGS, calls_during
 from waiting import wait_until
 
 PATIENCE = 120
@@ -20,10 +23,10 @@ FULL = pytest.mark.full
 class Hotel(Cluster):
     """Only the canary has `book` and `price`, and the first asks the second of every room."""
 
-    def __init__(self, store):
-        super().__init__("--builtin-types=false", "--ping-interval=15s", *PATIENT,
-                         f"--leave-timeout={DEADLINE}s", "--store", store)
+    def __init__(self, store, deadline):
+        super().__init__(*FLAGS, f"--leave-timeout={deadline}s", "--store", store)
         self.entered, self.gate = threading.Event(), Future()
+        self.polls = collections.defaultdict(list)
         hotel = self
 
         class Room:
@@ -36,8 +39,23 @@ class Hotel(Cluster):
                 await asyncio.sleep(seconds)
                 return 1
 
+            async def renovate(self):
+                return await self.clean(11.5)  # two fit into 24 s, but not with the handoff
+
             async def promise(self, reply: shardbus.ReplyPort):
                 asyncio.get_running_loop().call_later(1, reply.send, 1)
+
+            async def poll(self, reply: shardbus.ReplyPort):
+                hotel.polls[self.ctx.id].append(reply)
+
+            async def publish(self):
+                for port in hotel.polls.pop(self.ctx.id, []):
+                    port.send(1)
+
+        class Polite(Room):
+            @shardbus.on_deactivate
+            async def answer_polls(self, reason):
+                await self.publish()
 
         class Canary(Room):
             async def price(self):
@@ -49,7 +67,8 @@ class Hotel(Cluster):
                 rooms = (self.ctx.entity("room", str(number)) for number in range(ROOMS))
                 return sum([await room.ask_async("price", timeout=PATIENCE) for room in rooms])
 
-        self.old, self.new = (shardbus.define("room", shards=6)(one) for one in (Room, Canary))
+        self.old, self.new, self.polite = (shardbus.define("room", shards=6)(one)
+                                           for one in (Room, Canary, Polite))
 
     def bring_up(self, old, new=""):
         """Starts a worker of each release on the named nodes."""
@@ -64,6 +83,15 @@ class Hotel(Cluster):
     def room(self, name):
         return self["b"].client.entity("room", name)
 
+    def rooms_of_a(self):
+        names = map(str, range(ROOMS))
+        return [self.room(name) for name in names if self.where("room", name)["owner"] == "a"]
+
+    def begin_poll(self, room):
+        poll = room.ask_future("poll", timeout=10 * PATIENCE)
+        room.ask("clean", timeout=PATIENCE)
+        return poll
+
     def begin_booking(self):
         booking = self.room("lobby").ask_future("book", timeout=PATIENCE)
         assert self.entered.wait(PATIENCE)
@@ -71,8 +99,8 @@ class Hotel(Cluster):
 
 
 @pytest.fixture
-def hotel():
-    with Postgres() as server, Hotel(server.url) as site:
+def hotel(request):
+    with Postgres() as server, Hotel(server.url, getattr(request, "param", DEADLINE)) as site:
         yield site
 
 
@@ -124,14 +152,95 @@ def stop(hotel, what, worker):
 
 
 @pytest.mark.parametrize("stops", ["broker", "worker"])
-@pytest.mark.parametrize("methods", ["promise", pytest.param("promise clean", marks=FULL)])
-def test_an_entity_that_always_has_a_kept_port_answers_them_all(hotel, stops, methods):
+@pytest.mark.parametrize(("methods", "hook"), [
+    ("promise", False), pytest.param("promise", True, marks=FULL),
+    pytest.param("promise clean", False, marks=FULL)])
+def test_an_entity_that_always_has_a_kept_port_answers_them_all(hotel, stops, methods, hook):
+    if hook:
+        hotel.old = hotel.polite
     hotel.bring_up("ab")
 
     def call(number):
         return [hotel.room(str(room)).ask_future(method, timeout=PATIENCE)
                 for room in range(number % 4, ROOMS, 4) for method in methods.split()]
 
+    hotel.rooms_of_a()[0].ask("promise", timeout=PATIENCE)
     batches = calls_during(call(0)[0].result, call)
     batches += calls_during(lambda: stop(hotel, stops, hotel.olds[0]), call)
     assert {ask.result() for batch in batches for ask in batch} == {1}
+
+
+@pytest.mark.parametrize("hotel", [10 * PATIENCE], indirect=True)
+def test_no_stop_waits_for_a_poll_that_a_hook_answers(hotel):
+    hotel.old = hotel.polite
+    hotel.bring_up("ab")
+    poll = hotel.begin_poll(hotel.rooms_of_a()[0])
+    stop(hotel, "broker", None)
+    assert poll.result() == 1
+
+
+def stop_beside_an_idle_poll(hotel, room):
+    """Nothing answers the poll, so the stop waits for half of its deadline."""
+    hotel.begin_poll(room)
+    hotel["a"].daemon.terminate()
+    wait_until(lambda: set(hotel["b"].owners("room")) == {"b"}, "the shards have moved", PATIENCE)
+
+
+@FULL
+def test_an_ask_does_not_expire_behind_a_poll_that_is_held(hotel):
+    hotel.bring_up("ab")
+    idle, busy, *_ = hotel.rooms_of_a()
+
+    def call(_):
+        busy.ask_future("poll", timeout=PATIENCE)
+        return busy.ask("publish", timeout=10)
+
+    assert len(calls_during(lambda: stop_beside_an_idle_poll(hotel, idle), call)) > 1
+
+
+@FULL
+@pytest.mark.parametrize("hotel", [24], indirect=True)
+def test_no_handler_starts_that_the_deadline_would_cut(hotel):
+    hotel.bring_up("ab")
+    idle, busy, *_ = hotel.rooms_of_a()
+    busy.ask("renovate", timeout=PATIENCE)
+    asks = [busy.ask_future("renovate", timeout=PATIENCE) for _ in range(2)]
+    stop_beside_an_idle_poll(hotel, idle)
+    assert [ask.result() for ask in asks] == [1, 1]
+
+
+def test_the_last_worker_leaves_further_ports_to_its_successor(hotel):
+    hotel.bring_up("b")
+
+    def call(number):
+        return hotel.room(str(number)).ask_future("promise", timeout=PATIENCE)
+
+    asks = calls_during(call(0).result, call)
+    asks += calls_during(lambda: stop(hotel, "worker", hotel.olds[0]), call)
+    assert {type(ask.exception()) for ask in asks} == {type(None), shardbus.NoSuchType}
+
+
+@FULL
+def test_the_long_polls_of_the_manual_survive_a_restart():
+    names, page = {}, (SOURCE / "lib/docs/deploy/restarts.md").read_text()
+    exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
+    with (Postgres() as server,
+          Cluster(*FLAGS, f"--leave-timeout={DEADLINE}s", "--store", server.url,
+                  fixed=True) as site):
+        a, b = site.start("a", "b")
+        for node in site:
+            site.worker(node, [names["Feed"]])
+        site.wait(types=["feed"])
+        client = site.enter_context(shardbus.connect([a.address, b.address], timeout=PATIENCE))
+
+        def restart_both():
+            for node in site:
+                node.daemon.terminate()
+                assert node.wait_ended(PATIENCE) == 0
+                node.start()
+                wait_until(lambda: set(a.owners("feed")) == {"a", "b"}, "both own shards", PATIENCE)
+
+        def poll(number):
+            return client.entity("feed", str(number % ROOMS)).ask_future("poll", timeout=PATIENCE)
+
+        assert {one.result() for one in calls_during(restart_both, poll)} == {""}

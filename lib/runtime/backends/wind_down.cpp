@@ -8,6 +8,8 @@
 namespace shardbus::runtime {
 namespace {
 
+constexpr Duration kReviewEvery = milliseconds(50);
+
 bool is_save_request(const Letter& letter) {
   return letter.message().method == kSaveMethod;
 }
@@ -46,34 +48,30 @@ Time WindDown::oldest_handler(const Worker* worker) const {
 
 bool WindDown::step(Time until, const Worker* worker, bool gets_shards) {
   const Time now = context_.now;
-  if (ended_ != kNever) {  // a type may have lost its other hosts
-    if (holds_ && std::exchange(news_, catalog_.news()) != catalog_.news()) reschedule_all();
-    return true;
-  }
+  has_successor_ = worker != nullptr && gets_shards;
+  if (holds_ && now >= reviewed_ + kReviewEvery) review_held();
+  if (ended_ != kNever) return true;
   began_ = std::min(began_, now);
   until_ = until;
-  const auto before = std::tuple(canary_, awaits_peers_);
   const bool has_keepers = std::ranges::any_of(
       entities_.table.kinds(), [](const EntityKind& kind) { return kind.methods.keep_ports; });
-  const bool owes = has_keepers && entities_.calls.awaits_kept_port(
+  const bool owes = has_keepers && entities_.calls.loses_port_in_move(
                                        worker ? std::optional(worker->key()) : std::nullopt);
   canary_ = gets_shards && has_canary(worker);
-  const Time oldest = canary_ ? oldest_handler(worker) : kNever;
   awaits_peers_ =
       canary_ && entities_.deadlines.cutoff() != kNever && entities_.watchdog.peer_leaves();
-  awaits_earlier_work_ = owes || awaits_peers_ || oldest <= began_;
-  if (now >= until || (!awaits_earlier_work_ && oldest == kNever)) {
+  oldest_work_ = canary_ ? oldest_handler(worker) : kNever;
+  if (owes || awaits_peers_) oldest_work_ = std::min(oldest_work_, began_);
+  if (now >= until || oldest_work_ == kNever) {
     ended_ = now;
     if (worker != nullptr) canary_ = false;  // it retires at once, unless it is a last host
   }
-  if (holds_ && (ended_ != kNever || before != std::tuple(canary_, awaits_peers_)))
-    reschedule_all();
-  holds_ = has_keepers || canary_;
+  if (std::exchange(holds_, has_keepers || canary_) && (ended_ != kNever || !holds_)) review_held();
   return ended_ != kNever;
 }
 
 void WindDown::stop_holding() {
-  if (std::exchange(holds_, false)) reschedule_all();
+  if (std::exchange(holds_, false)) review_held();
 }
 
 bool WindDown::is_awaited_here(const Letter& letter) const {
@@ -103,24 +101,37 @@ bool WindDown::adds_port(const Work& work, const Letter& letter) const {
          work.mailbox.find(is_other) == nullptr;
 }
 
-// Quick calls need not wait for a long handler, nor do those that might expire meanwhile. Another
-// node's handler may hold up one of ours.
+// A call may start if it is much shorter than the work that is running anyway, so the wait still
+// converges. Another node's handler may hold up one of ours, and a leaving node awaits its asks.
 bool WindDown::delays_canary(Letter& letter) const {
   if (!canary_ || ended_ != kNever) return canary_;
-  const Duration takes = letter.method().elapsed.mean();
-  const bool is_quick = takes < entities_.deadlines.long_handler() / 10;
-  if (letter.traits.chained && (is_quick || awaits_peers_)) return false;
-  const bool is_urgent = letter.kept.asker() != kNoNode && !letter.traits.outbox &&
-                         letter.kept.deadline() - takes < until_;
-  return !awaits_earlier_work_ || !(is_quick || is_urgent);
+  const Duration takes = letter.method().elapsed.mean(), age = context_.now - oldest_work_;
+  const Duration is_long = entities_.deadlines.long_handler();
+  if (takes < is_long / 10 && (letter.traits.chained || oldest_work_ <= began_)) return false;
+  const NodeKey asker = letter.kept.asker();
+  if (awaits_peers_ && asker != kNoNode && asker != context_.self()) return false;
+  return takes == Duration::zero() || age < std::max(2 * takes, is_long / 2);
+}
+
+// An ask waits for at most half of the time that its handler does not need.
+bool WindDown::is_overdue(const Letter& letter) const {
+  if (letter.kept.asker() == kNoNode || letter.traits.outbox) return false;
+  const Duration takes = letter.kind->methods.of(letter.message().method).elapsed.mean();
+  return context_.now - letter.queued >= letter.kept.deadline() - context_.now - takes;
 }
 
 bool WindDown::takes(const Work& work, Letter& letter) const {
   const std::string& type = letter.kind->info->name;
   if (type.starts_with('$') || is_save_request(letter) || letter.progress.admitted) return true;
-  if (ended_ != kNever && !catalog_.hosted_elsewhere(type)) return true;
-  return (!delays_canary(letter) && !adds_port(work, letter)) ||
-         work.mailbox.find([this](const Letter& one) { return is_awaited_here(one); }) != nullptr;
+  const bool can_move = catalog_.hosted_elsewhere(type);
+  if (ended_ != kNever && !can_move && (!has_successor_ || letter.traits.chained)) return true;
+  const bool would_be_cut = can_move && context_.now + letter.method().elapsed.mean() >=
+                                            entities_.deadlines.patient_until();
+  if (!would_be_cut && !delays_canary(letter) && !adds_port(work, letter)) return true;
+  const bool may_yield = !would_be_cut && (ended_ == kNever || has_successor_);
+  return work.mailbox.find([&](const Letter& one) {
+    return is_awaited_here(one) || (may_yield && is_overdue(one));
+  }) != nullptr;
 }
 
 // The reply through a kept port leaves only after a save, which has no place in any sender's order.
@@ -134,8 +145,11 @@ bool WindDown::admits_while_holding(Work& work, Letter& letter) {
   return false;
 }
 
-void WindDown::reschedule_all() {
-  for (EntityShard* const shard : entities_.table.shards()) entities_.reschedule(*shard);
+void WindDown::review_held() {
+  reviewed_ = context_.now;
+  for (const std::unique_ptr<Work>& work : entities_.table.works()) {
+    if (work->cell != nullptr && !work->mailbox.empty()) entities_.table.schedule(*work);
+  }
 }
 
 }  // namespace shardbus::runtime

@@ -34,19 +34,20 @@ class WindDown {
   [[nodiscard]] bool takes(const Work& work, Letter& letter) const;
   [[nodiscard]] bool adds_port(const Work& work, const Letter& letter) const;
   [[nodiscard]] bool delays_canary(Letter& letter) const;
+  [[nodiscard]] bool is_overdue(const Letter& letter) const;
   [[nodiscard]] bool is_awaited_here(const Letter& letter) const;
   [[nodiscard]] bool has_canary(const Worker* worker) const;
   [[nodiscard]] Time oldest_handler(const Worker* worker) const;
-  void reschedule_all();
+  void review_held();
 
   DataContext& context_;
   Catalog& catalog_;
   EntityRuntime& entities_;
   Time began_ = kNever, until_ = kNever, ended_ = kNever;
-  std::uint64_t news_ = 0;  // of the catalog, as last seen
+  Time oldest_work_ = kNever, reviewed_{};
   bool holds_ = false, canary_ = false;
-  bool awaits_peers_ = false;         // their handlers may need the canary too
-  bool awaits_earlier_work_ = false;  // so a new call does not make the wait longer
+  bool awaits_peers_ = false;   // their handlers may need the canary too
+  bool has_successor_ = false;  // its node stays, so a new worker may come
 };
 
 }  // namespace shardbus::runtime

@@ -33,10 +33,11 @@ struct Call {
   bool untracked = false;   // it is at a worker that does not report the end of a handler
   bool ran_before = false;  // only its reply belongs to the turn
   bool reply_stored = false;
-  bool on_record = false;   // the store may have its operation id
-  bool writes = false;      // its durable turn may have changed the entity
-  bool keeps_port = false;  // a durable entity answers after its turn, or is likely to
-  std::uint64_t shard = 0;  // see EntityShard::key
+  bool on_record = false;       // the store may have its operation id
+  bool writes = false;          // its durable turn may have changed the entity
+  bool keeps_port = false;      // a durable entity answers after its turn, or is likely to
+  bool port_must_stay = false;  // and no hook would answer it in a move
+  std::uint64_t shard = 0;      // see EntityShard::key
   std::string entity;
   Caller caller;                // until it is answered
   std::vector<Caller> repeats;  // or the asks that share a coalesced read

@@ -296,10 +296,17 @@ std::size_t Calls::awaiting(NodeKey worker) const {
   return callers;
 }
 
-bool Calls::awaits_kept_port(std::optional<NodeKey> worker) const {
+bool Calls::awaits_kept_port() const {
+  return asks_.slots().any([this](const Asks::Ask& ask) {
+    const Call* const call = ask.origin.call;
+    return call != nullptr && call->keeps_port && callers_of(*call) > 0;
+  });
+}
+
+bool Calls::loses_port_in_move(std::optional<NodeKey> worker) const {
   return asks_.slots().any([&](const Asks::Ask& ask) {
     const Call* const call = ask.origin.call;
-    return call != nullptr && call->keeps_port && (!worker || ask.target == *worker) &&
+    return call != nullptr && call->port_must_stay && (!worker || ask.target == *worker) &&
            callers_of(*call) > 0;
   });
 }

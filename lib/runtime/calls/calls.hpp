@@ -60,8 +60,9 @@ class Calls {
   void on_expired(const Caller& caller) { asks_.stop_timing(caller.address); }
   // --- these count only the callers that are still waiting ---
   [[nodiscard]] std::size_t awaiting(NodeKey worker) const;
-  // Of one worker, or of any host. See Call::keeps_port.
-  [[nodiscard]] bool awaits_kept_port(std::optional<NodeKey> worker = {}) const;
+  [[nodiscard]] bool awaits_kept_port() const;  // see Call::keeps_port
+  // Of one worker, or of any host. See Call::port_must_stay.
+  [[nodiscard]] bool loses_port_in_move(std::optional<NodeKey> worker) const;
   // For asks that a deadline is about to fail. `fail_assigned` does this for the calls of a shard.
   void count_as_cut(const Call& call) { asks_cut_ += callers_of(call); }
   void count_as_cut(const Caller& caller) { asks_cut_ += waits(caller) ? 1 : 0; }

@@ -63,7 +63,8 @@ bool wind_down(DataParts& parts, Time began, Time deadline) {
   const Time now = parts.context.now;
   const Duration timeout = parts.context.config.handoff_timeout;
   const Time until = began + (deadline == kNever ? timeout : (deadline - began) / 2);
-  if (!parts.wind_down.step(parts.standing.leaving ? now : until)) return false;
+  const bool pointless = parts.standing.leaving || parts.links.members().empty();
+  if (!parts.wind_down.step(pointless ? now : until)) return false;
   if (now - parts.wind_down.ended() >= timeout) parts.wind_down.stop_holding();
   return true;
 }

@@ -65,6 +65,17 @@ std::optional<OwnedReply> refuse_if_full(const QueueGate& gate, Record& queue, T
   changes.state.reset();
 }
 
+// A stop must not wait for an idle long poll that the entity's own hook would answer. A port
+// that a callback holds is beyond that hook.
+void note_kept_port(Letter& letter, Call& call) {
+  EntityKind& kind = *letter.kind;
+  call.keeps_port = true;
+  const bool has_hook = kind.local != nullptr ? kind.behaviour.hooks : kind.worker_hooks;
+  call.port_must_stay = !has_hook || kind.methods.sends_between_turns;
+  letter.method().keeps_ports = call.port_must_stay;
+  kind.methods.keep_ports |= call.port_must_stay;
+}
+
 // Turns the reported view into JSON.
 std::optional<OwnedReply> convert_view(const Record& record, Changes& changes) {
   if (!changes.view || changes.erase) return std::nullopt;
@@ -409,7 +420,7 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
                    turn.access != MethodAccess::read_only && !has_refusal(*call);
     if (!call->reply) call->reserved.reset();  // its port was kept
     if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr)
-      call->keeps_port = letter.method().keeps_ports = letter.kind->methods.keep_ports = true;
+      note_kept_port(letter, *call);
     // A worker leaves late calls out of a batch.
     const bool late = !call->from_outbox && letter.expired(context_.recent());
     if (late && call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);

@@ -27,6 +27,7 @@ bool EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
 
 void EntityRuntime::request_save(EntityShard& shard, const Cell& cell) {
   if (shard.kind.durable == nullptr || shard.draining()) return;  // its deactivation saves it
+  shard.kind.methods.sends_between_turns = true;
   admission.post(shard, {{}, cell.id(), kSaveMethod, {}}, 0);
 }
 

@@ -16,7 +16,7 @@ struct MethodLoad {
   core::TimeEstimate elapsed;  // until it ends
   core::ReplyBudget replies;
   bool suspends = false;     // a call has released its slot before its end
-  bool keeps_ports = false;  // a call of a durable entity has ended without its reply
+  bool keeps_ports = false;  // see Call::port_must_stay
   // For operators. The first two are estimated from samples.
   std::uint64_t calls = 0;
   double wait_seconds = 0;
@@ -40,7 +40,8 @@ class MethodTable {
   }
   [[nodiscard]] const Methods& all() const { return methods_; }
 
-  bool keep_ports = false;  // whether any of them does
+  bool keep_ports = false;           // whether any of them does
+  bool sends_between_turns = false;  // a callback or task of a durable entity has done so
 
  private:
   [[gnu::noinline]] Methods::value_type& find(std::string_view name) {

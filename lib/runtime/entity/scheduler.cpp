@@ -376,7 +376,7 @@ bool Scheduler::begin(Work& work, Letter& letter) {
   if (letter.call == nullptr) return false;
   letter.progress.operation_slot = letter.call->slot;
   letter.call->budget = budget;
-  letter.call->keeps_port = request.durable && letter.may_keep_port();
+  letter.call->keeps_port = letter.call->port_must_stay = request.durable && letter.may_keep_port();
   if (letter.call->is_tell && letter.is_durable_tell())
     letter.call->tell = std::make_unique<store::OutboxMessage>(letter.copy());
   if (bytes > 0)
