@@ -68,7 +68,8 @@ def test_each_view_appears_once_during_and_after_a_move(cluster, server, monkeyp
 
 
 @pytest.mark.full
-def test_stuck_queries_delay_no_commit_or_stop(cluster, server):
+@pytest.mark.parametrize("awaited", [False, True])
+def test_stuck_queries_delay_no_commit_and_a_stop_only_for_their_callers(cluster, server, awaited):
     url = server.new_database()
     cluster.flags += ["--store-connections", "2"]
     node, worker = serve(cluster, url)
@@ -82,4 +83,8 @@ def test_stuck_queries_delay_no_commit_or_stop(cluster, server):
     assert put(node, {"x": {}}) == [1]
     assert not any(ask.done() for ask in asks)
     worker.stop()
-    assert node.stop() == 0
+    if not awaited:
+        node.client.close()
+    assert node.stop() == (6 if awaited else 0)
+    assert ("4 of the accepted asks went unanswered" in node.log()) == awaited
+    assert ("left_unheard" in node.log()) == awaited
