@@ -86,6 +86,9 @@ class Site(Cluster):
     def ask_each(self, method):
         asks = [self.desk(name).ask_future(method, timeout=PATIENCE) for name in IDS]
         self.await_handlers(len(IDS))
+        if method == "keep":  # the node learns of a kept port when the handler ends
+            for name in IDS:
+                self.desk(name).ask("get", timeout=PATIENCE)
         return asks
 
     def begin_stop(self):

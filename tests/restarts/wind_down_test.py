@@ -24,7 +24,8 @@ class Hotel(Cluster):
     """Only the canary has `book` and `price`, and the first asks the second of every room."""
 
     def __init__(self, store, deadline):
-        super().__init__(*FLAGS, f"--leave-timeout={deadline}s", "--store", store)
+        super().__init__(*FLAGS, f"--leave-timeout={deadline}s", "--store", store,
+                         "--handoff-timeout=10s", fixed=True)
         self.entered, self.gate = threading.Event(), Future()
         self.polls = collections.defaultdict(list)
         hotel = self
@@ -44,6 +45,11 @@ class Hotel(Cluster):
 
             async def promise(self, reply: shardbus.ReplyPort):
                 asyncio.get_running_loop().call_later(1, reply.send, 1)
+
+            async def promise_slowly(self, reply: shardbus.ReplyPort):
+                hotel.entered.set()
+                await asyncio.sleep(1)
+                await self.promise(reply)
 
             async def poll(self, reply: shardbus.ReplyPort):
                 hotel.polls[self.ctx.id].append(reply)
@@ -144,7 +150,7 @@ def test_slow_asks_do_not_expire_behind_the_long_handler_of_a_canary(hotel, stop
 
 
 def stop(hotel, what, worker):
-    if what == "worker":
+    if "worker" in what:
         assert worker.stop(DEADLINE).clean
     else:
         hotel["a"].daemon.terminate()
@@ -168,6 +174,33 @@ def test_an_entity_that_always_has_a_kept_port_answers_them_all(hotel, stops, me
     batches = calls_during(call(0)[0].result, call)
     batches += calls_during(lambda: stop(hotel, stops, hotel.olds[0]), call)
     assert {ask.result() for batch in batches for ask in batch} == {1}
+
+
+@pytest.mark.parametrize("stops", ["broker", "worker", "one of two workers"])
+def test_so_does_one_that_keeps_its_first_port_during_the_stop(hotel, stops):
+    hotel.bring_up("ab")
+    ask = hotel.rooms_of_a()[0].ask_future("promise_slowly", timeout=PATIENCE)
+    assert hotel.entered.wait(PATIENCE)
+    if stops == "one of two workers":
+        hotel.worker(hotel["a"], [hotel.old])
+    stop(hotel, stops, hotel.olds[0])
+    assert ask.result() == 1
+
+
+@pytest.mark.parametrize("each", [1, pytest.param(10, marks=FULL)])
+def test_and_so_do_those_whose_shards_return_after_a_restart(hotel, each):
+    hotel.bring_up("ab")
+
+    def call(number):
+        return [hotel.room(str((number * each + one) % ROOMS)).ask_future("promise", None, PATIENCE)
+                for one in range(each)]
+
+    def restart():
+        stop(hotel, "broker", None)
+        hotel["a"].start()
+        wait_until(lambda: hotel["b"].owners("room").count("a") == 3, "they are back", PATIENCE)
+
+    assert {ask.result() for batch in calls_during(restart, call) for ask in batch} == {1}
 
 
 @pytest.mark.parametrize("hotel", [10 * PATIENCE], indirect=True)

@@ -10,10 +10,6 @@ namespace {
 
 constexpr Duration kReviewEvery = milliseconds(50);
 
-bool is_save_request(const Letter& letter) {
-  return letter.message().method == kSaveMethod;
-}
-
 }  // namespace
 
 // A second host of its release is no help, because that one may be stopping at the same moment.
@@ -64,6 +60,7 @@ bool WindDown::step(Time until, const Worker* worker, bool gets_shards) {
   if (owes || awaits_peers_) oldest_work_ = std::min(oldest_work_, began_);
   if (now >= until || oldest_work_ == kNever) {
     ended_ = now;
+    if (owes) entities_.calls.recent_ports().clear();  // they have had their time
     if (worker != nullptr) canary_ = false;  // it retires at once, unless it is a last host
   }
   if (std::exchange(holds_, has_keepers || canary_) && (ended_ != kNever || !holds_)) review_held();
@@ -95,7 +92,7 @@ bool WindDown::adds_port(const Work& work, const Letter& letter) const {
   if (!letter.may_keep_port()) return false;
   if (letter.queued <= began_ && !catalog_.hosted_elsewhere(letter.kind->info->name)) return false;
   const auto is_other = [](const Letter& one) {
-    return !one.may_keep_port() && !is_save_request(one);
+    return !one.may_keep_port() && !one.is_save_request();
   };
   return ended_ != kNever || context_.now - began_ >= until_ - context_.now ||
          work.mailbox.find(is_other) == nullptr;
@@ -122,7 +119,7 @@ bool WindDown::is_overdue(const Letter& letter) const {
 
 bool WindDown::takes(const Work& work, Letter& letter) const {
   const std::string& type = letter.kind->info->name;
-  if (type.starts_with('$') || is_save_request(letter) || letter.progress.admitted) return true;
+  if (type.starts_with('$') || letter.is_save_request() || letter.progress.admitted) return true;
   const bool can_move = catalog_.hosted_elsewhere(type);
   if (ended_ != kNever && !can_move && (!has_successor_ || letter.traits.chained)) return true;
   const bool would_be_cut = can_move && context_.now + letter.method().elapsed.mean() >=
@@ -137,6 +134,7 @@ bool WindDown::takes(const Work& work, Letter& letter) const {
 // The reply through a kept port leaves only after a save, which has no place in any sender's order.
 bool WindDown::admits_while_holding(Work& work, Letter& letter) {
   if (takes(work, letter)) return true;
+  const auto is_save_request = std::mem_fn(&Letter::is_save_request);
   if (is_save_request(*work.mailbox.front()) || work.mailbox.find(is_save_request) == nullptr)
     return false;
   for (Letters held = work.mailbox.take_if(std::not_fn(is_save_request)); !held.empty();)

@@ -5,6 +5,7 @@
 #include "runtime/calls/attempts.hpp"
 #include "runtime/calls/call.hpp"
 #include "runtime/calls/interrupted_tells.hpp"
+#include "runtime/calls/recent_ports.hpp"
 
 namespace shardbus::runtime {
 
@@ -70,6 +71,7 @@ class Calls {
   void count_on(const Calls& former) { asks_cut_ += former.asks_cut_; }
 
   [[nodiscard]] InterruptedTells& interrupted() { return interrupted_; }
+  [[nodiscard]] RecentPorts& recent_ports() { return recent_ports_; }
 
  private:
   [[nodiscard]] bool waits(const Caller& caller) const;
@@ -85,6 +87,7 @@ class Calls {
   AskTable& asks_;
   Attempts attempts_;
   InterruptedTells interrupted_{context_};
+  RecentPorts recent_ports_;
   std::uint64_t asks_cut_ = 0;
 };
 

@@ -419,8 +419,12 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
     call->writes = (record.write != Record::kNoWrite || !call->operation.empty()) &&
                    turn.access != MethodAccess::read_only && !has_refusal(*call);
     if (!call->reply) call->reserved.reset();  // its port was kept
-    if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr)
+    if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr) {
       note_kept_port(letter, *call);
+      // The hooks need the other half.
+      if (call->port_must_stay)
+        parts_.calls.recent_ports().add(call, context_.now, context_.config.handoff_timeout / 2);
+    }
     // A worker leaves late calls out of a batch.
     const bool late = !call->from_outbox && letter.expired(context_.recent());
     if (late && call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);

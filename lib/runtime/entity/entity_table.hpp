@@ -53,6 +53,7 @@ struct Work {
     // Turns that wait in a worker behind the one that it runs, and the expected time of all.
     std::uint32_t followers = 0;
     Duration planned{};
+    bool answers_ports = false;         // and its move waits for that
     std::uint32_t run_limit = kRunMax;  // lower after a worker has skipped part of a run
     Time probed{};
     // Why its next message cannot go. The Watchdog has the scheduler try again.

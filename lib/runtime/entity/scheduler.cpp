@@ -1,5 +1,7 @@
 #include "runtime/entity/scheduler.hpp"
 
+#include <functional>
+
 #include "base/raised.hpp"
 #include "runtime/entity/call_request.hpp"
 #include "runtime/entity/coalescing.hpp"
@@ -213,9 +215,33 @@ bool Scheduler::advance_once(Work& work) {
       }
       break;
     case core::Step::deactivate:
+      if (shard.kind.methods.keep_ports && stays_for_ports(work)) break;
       start(work, Turn::Kind::deactivate, {}, state.stop_reason(shard.draining()));
   }
   return false;
+}
+
+// An entity that is about to move runs only the saves that let its last replies leave.
+[[gnu::cold]] bool Scheduler::stays_for_ports(Work& work) {
+  constexpr Duration kReviewAfter = milliseconds(50);
+  EntityShard& shard = *work.shard;
+  if (work.state.stop_reason(shard.draining()) != StopReason::moved ||
+      (shard.local() && shard.gate->is_closed()) ||
+      !calls_.recent_ports().any_unanswered(shard.key(), work.cell->id(), context_.now))
+    return false;
+  work.hints.answers_ports = true;
+  table_.sweep_by(context_.now + kReviewAfter);
+  Letter* const save = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
+  if (save == nullptr) return true;
+  save->progress.admitted = true;
+  // Without its host or its store, `can_start` would have a draining shard try again at once.
+  const bool is_ready = shard.backend->check(shard) == Pause::none &&
+                        shard.kind.durable != nullptr &&
+                        shard.kind.durable->check(shard) == Pause::none &&
+                        (!shard.strict || context_.strict_right->holds());
+  if (is_ready && is_prepared(work, save) && shard.backend->route(work, save) == Pause::none)
+    invoke(work, *save);
+  return true;
 }
 
 // True: the message needed no handler, and has left the mailbox.

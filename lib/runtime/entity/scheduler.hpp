@@ -61,6 +61,7 @@ class Scheduler {
   void activate(Work& work, Letter* cause);
   void load(Work& work);
   void reload(Work& work);
+  bool stays_for_ports(Work& work);
   Letter* pick(Work& work);
   bool may_follow(Work& work, Letter& letter);
   bool can_start(Work& work, Letter* letter);

@@ -71,6 +71,7 @@ struct Letter {
   // 0 unless it came from a client's session.
   [[nodiscard]] std::uint32_t client() const { return wire::client_tag(message().flags); }
   [[nodiscard]] bool may_keep_port() const;
+  [[nodiscard]] bool is_save_request() const { return message().method == kSaveMethod; }
   MethodLoad& method() {
     if (progress.method == nullptr) look_up_method();
     return *progress.method;

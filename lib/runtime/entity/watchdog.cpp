@@ -36,7 +36,8 @@ void Watchdog::sweep() {
     }
     if (work.state.restart_at() > context_.now) {
       table_.sweep_by(work.state.restart_at());
-    } else if (work.cell->life.has_failed() || is_due_for_routing(work, context_.now)) {
+    } else if (work.cell->life.has_failed() || std::exchange(work.hints.answers_ports, false) ||
+               is_due_for_routing(work, context_.now)) {
       table_.schedule(work);
     }
     if (work.meter != nullptr) skip_late_asks(work);

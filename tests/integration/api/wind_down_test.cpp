@@ -29,8 +29,9 @@ struct Room {
       define("room", method<Keep, int>("keep"), method<Clean, int>("clean"));
 
   explicit Room(Desk* shared) : desk(shared) {}
-  void handle(const Keep& /*message*/, const ReplyPort<int>& port) const {
+  Task<> handle(const Keep& /*message*/, Context& context, const ReplyPort<int>& port) const {
     desk->port.set_value(port);
+    while (!desk->open) co_await context.sleep(1ms);
   }
   int handle(const Clean& /*message*/) { return ++state; }
 
@@ -65,6 +66,7 @@ class WindDown : public testing::TestWithParam<std::uint32_t> {
   Node start(const char* name, std::uint32_t shards) {
     NodeOptions options{.name = name, .listen = "tcp://127.0.0.1:0", .workers = GetParam()};
     options.log = [](LogLevel, std::string_view, std::string_view) {};
+    options.handoff_timeout = 60s;
     options.store.custom = store_;
     options.store.lease_time = 60s;
     if (!seed_.empty()) options.seeds = {seed_};
@@ -95,11 +97,27 @@ class WindDown : public testing::TestWithParam<std::uint32_t> {
 TEST_P(WindDown, ADurableEntityStaysUntilItHasAnsweredItsKeptPort) {
   Node a = start<Room>("a", 1);
   const Node b = start<Room>("b", 1);
+  desk_.open = true;
+  auto reply = ask<Keep>(b);
+  const ReplyPort<int> port = desk_.port.get_future().get();
+  lobby(b).ask(Clean{}, 60s).value();  // so the handler has ended
+  auto left = leave(a, 120s);
+  EXPECT_EQ(left.wait_for(1s), std::future_status::timeout);
+  EXPECT_EQ(lobby(b).ask(Clean{}, 60s).value(), 4);
+  port.answer(7).check();
+  EXPECT_EQ(reply.get().value(), 7);
+  EXPECT_EQ(left.get().text(), "");
+}
+
+TEST_P(WindDown, SoDoesOneWhoseHandlerEndsDuringTheLeave) {
+  Node a = start<Room>("a", 1);
+  const Node b = start<Room>("b", 1);
   auto reply = ask<Keep>(b);
   const ReplyPort<int> port = desk_.port.get_future().get();
   auto left = leave(a, 120s);
-  EXPECT_EQ(left.wait_for(1s), std::future_status::timeout);
-  EXPECT_EQ(lobby(b).ask(Clean{}, 60s).value(), 3);
+  EXPECT_EQ(left.wait_for(500ms), std::future_status::timeout);
+  desk_.open = true;
+  EXPECT_EQ(left.wait_for(500ms), std::future_status::timeout);
   port.answer(7).check();
   EXPECT_EQ(reply.get().value(), 7);
   EXPECT_EQ(left.get().text(), "");
