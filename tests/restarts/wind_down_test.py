@@ -27,7 +27,7 @@ class Hotel(Cluster):
         super().__init__(*FLAGS, f"--leave-timeout={deadline}s", "--store", store,
                          "--handoff-timeout=10s", fixed=True)
         self.entered, self.gate = threading.Event(), Future()
-        self.polls = collections.defaultdict(list)
+        self.polls, self.hook_seconds = collections.defaultdict(list), 0
         hotel = self
 
         class Room:
@@ -54,6 +54,11 @@ class Hotel(Cluster):
             async def poll(self, reply: shardbus.ReplyPort):
                 hotel.polls[self.ctx.id].append(reply)
 
+            async def poll_slowly(self, reply: shardbus.ReplyPort):
+                hotel.entered.set()
+                await asyncio.sleep(4.5)
+                await self.poll(reply)
+
             async def publish(self):
                 for port in hotel.polls.pop(self.ctx.id, []):
                     port.send(1)
@@ -61,6 +66,7 @@ class Hotel(Cluster):
         class Polite(Room):
             @shardbus.on_deactivate
             async def answer_polls(self, reason):
+                await asyncio.sleep(hotel.hook_seconds)
                 await self.publish()
 
         class Canary(Room):
@@ -210,6 +216,35 @@ def test_no_stop_waits_for_a_poll_that_a_hook_answers(hotel):
     poll = hotel.begin_poll(hotel.rooms_of_a()[0])
     stop(hotel, "broker", None)
     assert poll.result() == 1
+
+
+def room_with_hook_and_callbacks(hotel):
+    hotel.old = hotel.polite
+    hotel.bring_up("ab")
+    room = hotel.rooms_of_a()[0]
+    room.ask("promise", timeout=PATIENCE)
+    return room
+
+
+def move_away(hotel, room):
+    hotel.ctl_json("move", f"room:{hotel.where('room', room.id.decode())['shard']}", "b")
+
+
+@FULL
+def test_the_wait_for_a_port_leaves_a_stopping_worker_time_for_its_hook(hotel):
+    poll = room_with_hook_and_callbacks(hotel).ask_future("poll_slowly", timeout=PATIENCE)
+    assert hotel.entered.wait(PATIENCE)
+    assert hotel.olds[0].stop(9).clean
+    assert poll.result() == 1
+
+
+@FULL
+def test_nor_does_it_shorten_the_time_of_a_hook_in_a_move(hotel):
+    room = room_with_hook_and_callbacks(hotel)
+    hotel.hook_seconds, poll = 6, hotel.begin_poll(room)
+    move_away(hotel, room)
+    assert poll.result(PATIENCE) == 1
+    hotel.hook_seconds = 0
 
 
 def stop_beside_an_idle_poll(hotel, room):

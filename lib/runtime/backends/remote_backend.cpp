@@ -85,8 +85,10 @@ void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
 }
 
 // An interrupted activation would skip the reentrant calls that its handlers are waiting for.
+// The worker would also skip the saves that the replies through kept ports wait for.
 void RemoteBackend::cancel(Cell& cell) {
-  if (!cell.work->shard->kind.overlaps) by_turn_.cancel(cell, false);
+  const EntityKind& kind = cell.work->shard->kind;
+  if (!kind.overlaps && !kind.methods.keep_ports) by_turn_.cancel(cell, false);
 }
 
 void RemoteBackend::forget(Cell& cell) {
@@ -116,6 +118,11 @@ bool RemoteBackend::awaits_its_worker(const EntityShard& shard) {
 bool RemoteBackend::host_leaves(const EntityShard& shard) {
   const Worker* const worker = workers_.assigned(shard);
   return worker != nullptr && worker->leaving && worker->has_deadline;
+}
+
+bool RemoteBackend::host_hurries(const Cell& cell) {
+  const Worker& worker = *workers_.activations().of(cell)->worker;
+  return worker.stops && worker.has_deadline && context_.now >= worker.winds_down_until;
 }
 
 bool RemoteBackend::may_start_unread(const EntityShard& shard, Time sent_until) {

@@ -13,6 +13,7 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
   worker.departed.clear();
   worker.failed_ports = 0;
   const Duration declared = context_.config.test == nullptr && stop.time ? *stop.time : Duration{};
+  worker.winds_down_until = context_.now + declared / 2;
   worker.replies_until = context_.now + declared - DrainDeadlines::reserve_of(declared);
   for (EntityShard* const shard : entities_.table.shards()) {
     // It has taken over whatever its predecessors reported.
@@ -27,7 +28,6 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
     const Duration timeout = context_.config.handoff_timeout;
     const Duration time = stop.time ? *stop.time : timeout;
     own.finish_by = context_.now + time - DrainDeadlines::reserve_of(time);
-    if (stop.time) own.winds_down_until = context_.now + time / 2;
     own.count_time = DrainDeadlines::reserve_of(time) / 2;
     own.deactivates_idle_at = context_.now + std::min(timeout, time / 4);
   }
@@ -201,7 +201,7 @@ bool StoppingWorkers::review(Worker& worker, Stop& stop) {
     return false;
   }
   stop.finish_by = std::min(stop.finish_by, entities_.deadlines.patient_until());
-  const Time winds_down_until = worker.leaving ? now : stop.winds_down_until;
+  const Time winds_down_until = worker.leaving ? now : worker.winds_down_until;
   if (!stop.wind_down.step(std::min(winds_down_until, stop.finish_by), &worker,
                            !workers_.node_leaves())) {
     worker.finishing = worker.awaited = true;

@@ -42,8 +42,7 @@ class StoppingWorkers {
     WindDown wind_down;
     Time began{}, finish_by = kNever, deactivates_idle_at = kNever;
     WorkProbes::Detector detector = std::make_shared<core::TerminationDetector>();
-    Duration count_time{};  // how long its report may wait for the other last hosts
-    Time winds_down_until{};
+    Duration count_time{};          // how long its report may wait for the other last hosts
     Time chains_end = kNever;       // takes the place of a deadline that the worker lacks
     Time new_calls_until = kNever;  // later ones would start new chains and hooks without end
     std::uint64_t calls_before_hooks = 0;  // see Worker::calls

@@ -60,7 +60,6 @@ bool WindDown::step(Time until, const Worker* worker, bool gets_shards) {
   if (owes || awaits_peers_) oldest_work_ = std::min(oldest_work_, began_);
   if (now >= until || oldest_work_ == kNever) {
     ended_ = now;
-    if (owes) entities_.calls.recent_ports().clear();  // they have had their time
     if (worker != nullptr) canary_ = false;  // it retires at once, unless it is a last host
   }
   if (std::exchange(holds_, has_keepers || canary_) && (ended_ != kNever || !holds_)) review_held();

@@ -79,6 +79,7 @@ struct Worker {
   Time attached{};
   Time retired{};                           // while it is leaving
   Time out_of_time = kNever;                // since when its stop only counts what is left
+  Time winds_down_until{};                  // its stop keeps its entities active so long at most
   Time replies_until{};                     // its stop waits so long for the ports that it has kept
   std::optional<wire::StopLosses> goodbye;  // that waits for them
   bool lifecycle = false;

@@ -66,7 +66,7 @@ bool wind_down(DataParts& parts, Time began, Time deadline) {
   const bool pointless = parts.standing.leaving || parts.links.members().empty();
   if (!parts.wind_down.step(pointless ? now : until)) return false;
   if (now - parts.wind_down.ended() >= timeout) parts.wind_down.stop_holding();
-  if (parts.entities.deadlines.out_of_time()) parts.entities.calls.recent_ports().clear();
+  if (now >= until) parts.entities.calls.recent_ports().clear();
   return true;
 }
 

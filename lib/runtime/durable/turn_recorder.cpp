@@ -421,7 +421,6 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
     if (!call->reply) call->reserved.reset();  // its port was kept
     if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr) {
       note_kept_port(letter, *call);
-      // The hooks need the other half.
       if (call->port_must_stay)
         parts_.calls.recent_ports().add(call, context_.now, context_.config.handoff_timeout / 2);
     }

@@ -227,12 +227,15 @@ bool Scheduler::advance_once(Work& work) {
   EntityShard& shard = *work.shard;
   if (work.state.stop_reason(shard.draining()) != StopReason::moved ||
       (shard.local() && shard.gate->is_closed()) ||
-      !calls_.recent_ports().any_unanswered(shard.key(), work.cell->id(), context_.now))
+      !calls_.recent_ports().any_unanswered(shard.key(), work.cell->id(), context_.now) ||
+      shard.backend->host_hurries(*work.cell))
     return false;
+  if (shard.draining()) shard.progress.handler_seen = context_.now;  // the hooks keep their time
   work.hints.answers_ports = true;
   table_.sweep_by(context_.now + kReviewAfter);
   Letter* const save = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
-  if (save == nullptr) return true;
+  // One that the host has skipped is left to the deactivation.
+  if (save == nullptr || save->progress.admitted) return true;
   save->progress.admitted = true;
   // Without its host or its store, `can_start` would have a draining shard try again at once.
   const bool is_ready = shard.backend->check(shard) == Pause::none &&
@@ -241,6 +244,8 @@ bool Scheduler::advance_once(Work& work) {
                         (!shard.strict || context_.strict_right->holds());
   if (is_ready && is_prepared(work, save) && shard.backend->route(work, save) == Pause::none)
     invoke(work, *save);
+  const auto is_that = [save](const Letter& one) { return &one == save; };
+  if (Letter* const unsent = work.mailbox.find(is_that)) unsent->progress.admitted = false;
   return true;
 }
 

@@ -240,6 +240,8 @@ class Backend {
   virtual bool awaits_its_worker(const EntityShard& /*shard*/) { return false; }
   // Whether its host is stopping, and will end the handlers at its own deadline.
   virtual bool host_leaves(const EntityShard& /*shard*/) { return false; }
+  // Whether the host of this active entity is stopping, and needs its remaining time for the hooks.
+  virtual bool host_hurries(const Cell& /*cell*/) { return false; }
   // Whether a host may yet read and start open turns, or messages that were sent until then. It is
   // asked to confirm that it has read them.
   virtual bool may_start_unread(const EntityShard& /*shard*/, Time /*sent_until*/) { return false; }
