@@ -54,10 +54,8 @@ bool WindDown::step(Time until, const Worker* worker, bool gets_shards) {
   const bool owes = has_keepers && entities_.calls.loses_port_in_move(
                                        worker ? std::optional(worker->key()) : std::nullopt);
   canary_ = gets_shards && has_canary(worker);
-  awaits_peers_ =
-      canary_ && entities_.deadlines.cutoff() != kNever && entities_.watchdog.peer_leaves();
   oldest_work_ = canary_ ? oldest_handler(worker) : kNever;
-  if (owes || awaits_peers_) oldest_work_ = std::min(oldest_work_, began_);
+  if (owes) oldest_work_ = std::min(oldest_work_, began_);
   if (now >= until || oldest_work_ == kNever) {
     ended_ = now;
     if (worker != nullptr) canary_ = false;  // it retires at once, unless it is a last host
@@ -98,14 +96,12 @@ bool WindDown::adds_port(const Work& work, const Letter& letter) const {
 }
 
 // A call may start if it is much shorter than the work that is running anyway, so the wait still
-// converges. Another node's handler may hold up one of ours, and a leaving node awaits its asks.
+// converges. Another node's handler may hold up one of ours.
 bool WindDown::delays_canary(Letter& letter) const {
   if (!canary_ || ended_ != kNever) return canary_;
   const Duration takes = letter.method().elapsed.mean(), age = context_.now - oldest_work_;
   const Duration is_long = entities_.deadlines.long_handler();
   if (takes < is_long / 10 && (letter.traits.chained || oldest_work_ <= began_)) return false;
-  const NodeKey asker = letter.kept.asker();
-  if (awaits_peers_ && asker != kNoNode && asker != context_.self()) return false;
   return takes == Duration::zero() || age < std::max(2 * takes, is_long / 2);
 }
 
@@ -124,7 +120,10 @@ bool WindDown::takes(const Work& work, Letter& letter) const {
   const bool would_be_cut = can_move && context_.now + letter.method().elapsed.mean() >=
                                             entities_.deadlines.patient_until();
   if (!would_be_cut && !delays_canary(letter) && !adds_port(work, letter)) return true;
-  const bool may_yield = !would_be_cut && (ended_ == kNever || has_successor_);
+  // Under overload some ask is always overdue, so none may put off an end that is near.
+  const bool ends_soon =
+      oldest_work_ > began_ && oldest_work_ > context_.now - 2 * entities_.deadlines.long_handler();
+  const bool may_yield = !would_be_cut && (ended_ == kNever ? !ends_soon : has_successor_);
   return work.mailbox.find([&](const Letter& one) {
     return is_awaited_here(one) || (may_yield && is_overdue(one));
   }) != nullptr;

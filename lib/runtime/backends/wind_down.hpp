@@ -46,7 +46,6 @@ class WindDown {
   Time began_ = kNever, until_ = kNever, ended_ = kNever;
   Time oldest_work_ = kNever, reviewed_{};
   bool holds_ = false, canary_ = false;
-  bool awaits_peers_ = false;   // their handlers may need the canary too
   bool has_successor_ = false;  // its node stays, so a new worker may come
 };
 
