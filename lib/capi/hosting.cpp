@@ -2,6 +2,7 @@
 
 #include <stdexcept>
 #include <utility>
+#include "shardbus/port_wait.hpp"
 
 namespace shardbus::capi {
 namespace {
@@ -139,7 +140,9 @@ EntityType entity_type_of(const shardbus_entity_type* given) {
   if (!type.saves && type.applies) options.durability.snapshot_every = 0;
   set_given(options.lifecycle.idle_timeout, callbacks.idle_timeout_ms);
   set_given(options.lifecycle.max_active, callbacks.max_active);
-  return type;
+  if (callbacks.port_wait_ms == 0) return type;
+  const std::chrono::milliseconds wait(callbacks.port_wait_ms == -1 ? 0 : callbacks.port_wait_ms);
+  return with_port_wait(std::move(type), wait);
 }
 
 }  // namespace shardbus::capi

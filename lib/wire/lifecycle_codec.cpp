@@ -81,6 +81,8 @@ bool read_deployment_key(Cursor& in, std::string_view key, Behaviour& out) {
               [&](std::string& name) { name = in.text(kMethodBytesMax); });
   } else if (key == "description") {
     out.description = in.bytes(kPayloadBytesMax);
+  } else if (key == "port_wait_ms") {
+    out.port_wait = read_delay(in);
   } else if (key == "on_dead_letter") {
     out.lifecycle.on_dead_letter = in.text(kMethodBytesMax);
   } else if (key == "redelivery") {
@@ -184,7 +186,12 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   out.map(std::size(kDelayKeys) + 7 + (stored ? 3 : 0) + (trims ? 1 : 0) +
           (behaviour.view ? 1 : 0) + (options.max_concurrency > 0 ? 1 : 0) +
           (behaviour.deactivation_hook ? 1 : 0) + (behaviour.description.empty() ? 0 : 1) +
-          (behaviour.activation_hook ? 1 : 0) + deployment_keys(behaviour));
+          (behaviour.activation_hook ? 1 : 0) + (behaviour.port_wait ? 1 : 0) +
+          deployment_keys(behaviour));
+  if (behaviour.port_wait) {
+    out.str("port_wait_ms");
+    write_delay(out, *behaviour.port_wait);
+  }
   if (!behaviour.description.empty()) {
     out.str("description");
     out.bin(behaviour.description);

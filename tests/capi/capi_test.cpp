@@ -179,6 +179,18 @@ TEST_F(CApi, StoredTellsWaitForTheirType) {
   EXPECT_TRUE(reaches("later", "xy"));
 }
 
+TEST_F(CApi, APortWaitNeedsADurableTypeAndATime) {
+  shardbus_entity_type type = log_type("polled", shardbus_persist_none);
+  type.port_wait_ms = -1;
+  EXPECT_EQ(shardbus_node_host(node, &type), shardbus_errc_invalid_argument);
+  type.persistence = shardbus_persist_state;
+  type.port_wait_ms = -2;
+  EXPECT_EQ(shardbus_node_host(node, &type), shardbus_errc_invalid_argument);
+  EXPECT_NE(std::string(shardbus_last_error()).find("port_wait ms is -2"), std::string::npos);
+  type.port_wait_ms = -1;
+  EXPECT_EQ(shardbus_node_host(node, &type), shardbus_ok) << shardbus_last_error();
+}
+
 // A durable log, whose view is {"n": its length}.
 struct CApiReads : CApi {
   CApiReads() {

@@ -9,6 +9,7 @@ shardbus_python_test(restarts worker_outage SCRIPT worker_outage_test.py COST 10
 shardbus_python_test(restarts steady_load SCRIPT steady_load_test.py COST 60)
 shardbus_python_test(restarts cut_work SCRIPT cut_work_test.py)
 shardbus_python_test(restarts wind_down SCRIPT wind_down_test.py)
+shardbus_python_test(restarts port_wait SCRIPT port_wait_test.py)
 shardbus_python_test(restarts pipeline SCRIPT pipeline_test.py)
 shardbus_python_test(restarts chains SCRIPT chains_test.py COST 60)
 shardbus_python_test(restarts callers SCRIPT callers_test.py)

@@ -210,10 +210,13 @@ def test_and_so_do_those_whose_shards_return_after_a_restart(hotel, each):
 
 
 @pytest.mark.parametrize("hotel", [10 * PATIENCE], indirect=True)
-def test_no_stop_waits_for_a_poll_that_a_hook_answers(hotel):
+def test_no_stop_waits_for_a_poll_that_handlers_and_a_hook_answer(hotel):
     hotel.old = hotel.polite
     hotel.bring_up("ab")
-    poll = hotel.begin_poll(hotel.rooms_of_a()[0])
+    idle, busy, *_ = hotel.rooms_of_a()
+    poll = hotel.begin_poll(idle)
+    hotel.begin_poll(busy)
+    busy.ask("publish", timeout=PATIENCE)
     stop(hotel, "broker", None)
     assert poll.result() == 1
 

@@ -279,6 +279,9 @@ typedef struct shardbus_entity_type {
   // Gives what queries see of a durable entity to shardbus_set_result, as a MessagePack map.
   // Without a result, they do not see the entity.
   shardbus_errc (*view)(void* entity, shardbus_context* context);
+  // How long a move or stop waits for a port that a durable entity has kept; -1: not at all.
+  // lib/docs/deploy/restarts.md describes the default.
+  int64_t port_wait_ms;
 } shardbus_entity_type;
 
 // Errors: config_mismatch (the cluster has other settings for the type), exhausted, stopped.

@@ -3,8 +3,30 @@
 #include <set>
 #include "shardbus/description.hpp"
 #include "shardbus/entity.hpp"
+#include "shardbus/port_wait.hpp"
 
 namespace shardbus {
+namespace {
+
+// The layout of the option structs is fixed by released programs, so the factory carries this one.
+struct FactoryWithPortWait {
+  std::unique_ptr<Entity> operator()(const Context& context) const { return create(context); }
+
+  decltype(EntityType::create) create;
+  std::chrono::milliseconds wait;
+};
+
+auto& inner_factory(auto& type) {
+  auto* const described = type.create.template target<detail::DescribedFactory>();
+  return described != nullptr ? described->create : type.create;
+}
+
+}  // namespace
+
+EntityType with_port_wait(EntityType type, std::chrono::milliseconds wait) {
+  if (auto& create = inner_factory(type)) create = FactoryWithPortWait{std::move(create), wait};
+  return type;
+}
 
 std::unique_ptr<Entity> detail::DescribedFactory::operator()(const Context& context) const {
   return create(context);
@@ -27,6 +49,8 @@ Behaviour behaviour_of(const EntityType& type) {
     behaviour.handlers = described->methods;
     behaviour.description = described->description;
   }
+  if (const auto* const declared = inner_factory(type).target<FactoryWithPortWait>())
+    behaviour.port_wait = declared->wait;
   return behaviour;
 }
 
@@ -69,6 +93,11 @@ Status check_behaviour(const Behaviour& behaviour) {
     return {Errc::invalid_argument,
             "on_dead_letter is " + hook +
                 ", but only a durable type has dead letters; set persistence"};
+  }
+  if (behaviour.port_wait) {
+    if (behaviour.persistence == Persistence::none)
+      return {Errc::invalid_argument, "only a durable type can have a port_wait; set persistence"};
+    ranges.push_back({"port_wait ms", behaviour.port_wait->count(), 0, year});
   }
   if (behaviour.view && behaviour.persistence == Persistence::none)
     return {Errc::invalid_argument, "only a durable type can have a view; set persistence"};

@@ -33,9 +33,15 @@ struct Behaviour {
   bool deactivation_hook = false;
   std::string description{};  // packed; see lib/wire/RELEASES.md
   bool activation_hook = false;
+  std::optional<std::chrono::milliseconds> port_wait{};  // see shardbus/port_wait.hpp
 
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };
+
+// How long a move waits for the ports of a type that has not declared that.
+inline std::chrono::milliseconds default_port_wait(Duration handoff_timeout) {
+  return std::chrono::ceil<std::chrono::milliseconds>(handoff_timeout / 2);
+}
 
 struct EntityType;
 Behaviour behaviour_of(const EntityType& type);

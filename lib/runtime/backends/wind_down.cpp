@@ -51,7 +51,7 @@ bool WindDown::step(Time until, const Worker* worker, bool gets_shards) {
   until_ = until;
   const bool has_keepers = std::ranges::any_of(
       entities_.table.kinds(), [](const EntityKind& kind) { return kind.methods.keep_ports; });
-  const bool owes = has_keepers && entities_.calls.loses_port_in_move(
+  const bool owes = has_keepers && entities_.calls.awaits_kept_port(
                                        worker ? std::optional(worker->key()) : std::nullopt);
   canary_ = gets_shards && has_canary(worker);
   oldest_work_ = canary_ ? oldest_handler(worker) : kNever;

@@ -157,10 +157,12 @@ bool Calls::open_slot(const CallPtr& call) {
 }
 
 void Calls::close_slot(Call& call) {
+  kept_ports_.remove(call);
   if (call.slot != 0) (void)asks_.slots().close(std::exchange(call.slot, 0));
 }
 
 void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
+  kept_ports_.remove(*call);
   if (std::exchange(call->slot, 0) == 0) return;
   if (call->budget != nullptr && reply.ok()) call->budget->on_reply(reply.payload.size());
   if (call->attempt && call->stage < Call::Stage::uncommitted) {
@@ -276,6 +278,13 @@ std::optional<Caller> Calls::take_back(std::uint64_t slot, NodeKey worker) {
   return caller;
 }
 
+void Calls::on_answer_by_handler(const ReplyAddress& to) {
+  const Asks::Ask* const ask =
+      to.node == context_.self().value ? asks_.slots().find(to.slot) : nullptr;
+  const Call* const call = ask == nullptr ? nullptr : ask->origin.call;
+  if (call != nullptr && call->ports != nullptr) call->ports->handlers_answer = true;
+}
+
 bool Calls::waits(const Caller& caller) const {
   return caller.address.valid() && caller.deadline > context_.now &&
          asks_.is_awaited(caller.address);
@@ -296,18 +305,11 @@ std::size_t Calls::awaiting(NodeKey worker) const {
   return callers;
 }
 
-bool Calls::awaits_kept_port() const {
-  return asks_.slots().any([this](const Asks::Ask& ask) {
-    const Call* const call = ask.origin.call;
-    return call != nullptr && call->keeps_port && callers_of(*call) > 0;
-  });
-}
-
-bool Calls::loses_port_in_move(std::optional<NodeKey> worker) const {
+bool Calls::awaits_kept_port(std::optional<NodeKey> worker) const {
   return asks_.slots().any([&](const Asks::Ask& ask) {
     const Call* const call = ask.origin.call;
-    return call != nullptr && call->port_must_stay && (!worker || ask.target == *worker) &&
-           callers_of(*call) > 0;
+    return call != nullptr && call->port_is_awaited(context_.now) &&
+           (!worker || ask.target == *worker) && callers_of(*call) > 0;
   });
 }
 

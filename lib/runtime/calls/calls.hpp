@@ -5,7 +5,7 @@
 #include "runtime/calls/attempts.hpp"
 #include "runtime/calls/call.hpp"
 #include "runtime/calls/interrupted_tells.hpp"
-#include "runtime/calls/recent_ports.hpp"
+#include "runtime/calls/kept_ports.hpp"
 
 namespace shardbus::runtime {
 
@@ -59,11 +59,12 @@ class Calls {
                                       std::optional<std::uint64_t> shard, std::string_view text);
   // The caller's deadline has passed, so it gets no answer from here.
   void on_expired(const Caller& caller) { asks_.stop_timing(caller.address); }
+  // A handler answers this port, which belongs to none of its own messages.
+  void on_answer_by_handler(const ReplyAddress& to);
   // --- these count only the callers that are still waiting ---
   [[nodiscard]] std::size_t awaiting(NodeKey worker) const;
-  [[nodiscard]] bool awaits_kept_port() const;  // see Call::keeps_port
-  // Of one worker, or of any host. See Call::port_must_stay.
-  [[nodiscard]] bool loses_port_in_move(std::optional<NodeKey> worker) const;
+  // Of one worker, or of any host. See Call::port_is_awaited.
+  [[nodiscard]] bool awaits_kept_port(std::optional<NodeKey> worker = {}) const;
   // For asks that a deadline is about to fail. `fail_assigned` does this for the calls of a shard.
   void count_as_cut(const Call& call) { asks_cut_ += callers_of(call); }
   void count_as_cut(const Caller& caller) { asks_cut_ += waits(caller) ? 1 : 0; }
@@ -71,7 +72,7 @@ class Calls {
   void count_on(const Calls& former) { asks_cut_ += former.asks_cut_; }
 
   [[nodiscard]] InterruptedTells& interrupted() { return interrupted_; }
-  [[nodiscard]] RecentPorts& recent_ports() { return recent_ports_; }
+  [[nodiscard]] KeptPorts& kept_ports() { return kept_ports_; }
 
  private:
   [[nodiscard]] bool waits(const Caller& caller) const;
@@ -87,7 +88,7 @@ class Calls {
   AskTable& asks_;
   Attempts attempts_;
   InterruptedTells interrupted_{context_};
-  RecentPorts recent_ports_;
+  KeptPorts kept_ports_;
   std::uint64_t asks_cut_ = 0;
 };
 

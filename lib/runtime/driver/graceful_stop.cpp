@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "runtime/data/data_plane.hpp"
 
@@ -50,6 +51,29 @@ std::uint64_t kept_in_regions(DataParts& parts) {
   return tells;
 }
 
+// Whether all asks that are still awaited have kept ports, which are left to deactivation hooks.
+bool only_hooks_can_answer(DataParts& parts) {
+  Asks& asks = parts.asks.slots();
+  std::set<std::uint64_t> left_to_hooks;
+  const auto add = [&](const Caller& caller) {
+    if (caller.address.node == parts.context.self().value)
+      left_to_hooks.insert(caller.address.slot);
+  };
+  const auto is_left = [&parts](const Asks::Ask& ask) {
+    const Call* const call = ask.origin.call;
+    return call != nullptr && call->keeps_port && !call->port_is_awaited(parts.context.now);
+  };
+  for (const std::uint64_t slot : asks.find_all(is_left)) {
+    const Call& call = *asks.at(slot).origin.call;
+    left_to_hooks.insert(slot);
+    add(call.caller);
+    std::ranges::for_each(call.repeats, add);
+  }
+  return std::ranges::all_of(
+      asks.find_all([&parts](const Asks::Ask& ask) { return is_awaited(parts, ask); }),
+      [&](std::uint64_t slot) { return left_to_hooks.contains(slot); });
+}
+
 // A durable entity can answer them only while its node holds the lease.
 bool awaits_kept_ports(DataParts& parts) {
   const DrainDeadlines& deadlines = parts.entities.deadlines;
@@ -66,7 +90,7 @@ bool wind_down(DataParts& parts, Time began, Time deadline) {
   const bool pointless = parts.standing.leaving || parts.links.members().empty();
   if (!parts.wind_down.step(pointless ? now : until)) return false;
   if (now - parts.wind_down.ended() >= timeout) parts.wind_down.stop_holding();
-  if (now >= until) parts.entities.calls.recent_ports().clear();
+  if (now >= until) parts.entities.calls.kept_ports().clear();
   return true;
 }
 
@@ -220,7 +244,8 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   const bool asked =
       parts.asks.slots().any([&parts](const Asks::Ask& ask) { return is_awaited(parts, ask); });
   const bool late = parts.context.now >= parts.entities.deadlines.cutoff();
-  if ((!asked || late) && parts.entities.moves.start_last_hooks()) return "deactivation hooks";
+  if ((late || only_hooks_can_answer(parts)) && parts.entities.moves.start_last_hooks())
+    return "deactivation hooks";
   // The workers of a last node may still answer through ports that they have kept.
   if (parts.standing.others_stay || !asked)
     parts.session_closer.drain(DrainScope::all, parts.standing,

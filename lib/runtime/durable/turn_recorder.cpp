@@ -65,15 +65,20 @@ std::optional<OwnedReply> refuse_if_full(const QueueGate& gate, Record& queue, T
   changes.state.reset();
 }
 
-// A stop must not wait for an idle long poll that the entity's own hook would answer. A port
-// that a callback holds is beyond that hook.
-void note_kept_port(Letter& letter, Call& call) {
+void note_kept_port(Letter& letter, Call& call, const DataContext& context, KeptPorts& kept) {
   EntityKind& kind = *letter.kind;
-  call.keeps_port = true;
+  const std::optional<Duration> declared = kind.behaviour.port_wait;
   const bool has_hook = kind.local != nullptr ? kind.behaviour.hooks : kind.worker_hooks;
-  call.port_must_stay = !has_hook || kind.methods.sends_between_turns;
-  letter.method().keeps_ports = call.port_must_stay;
-  kind.methods.keep_ports |= call.port_must_stay;
+  PortUse& use = letter.method().ports;
+  use.kept = declared != Duration::zero();
+  use.hook_may_answer = has_hook && !declared && !kind.methods.sends_between_turns;
+  kind.methods.keep_ports |= use.kept;
+  call.keeps_port = true;
+  call.ports = &use;
+  if (declared) call.port_until = context.now + *declared;
+  if (use.kept)
+    kept.add(call, context.now,
+             declared.value_or(default_port_wait(context.config.handoff_timeout)));
 }
 
 // Turns the reported view into JSON.
@@ -419,11 +424,8 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
     call->writes = (record.write != Record::kNoWrite || !call->operation.empty()) &&
                    turn.access != MethodAccess::read_only && !has_refusal(*call);
     if (!call->reply) call->reserved.reset();  // its port was kept
-    if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr) {
-      note_kept_port(letter, *call);
-      if (call->port_must_stay)
-        parts_.calls.recent_ports().add(call, context_.now, context_.config.handoff_timeout / 2);
-    }
+    if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr)
+      note_kept_port(letter, *call, context_, parts_.calls.kept_ports());
     // A worker leaves late calls out of a batch.
     const bool late = !call->from_outbox && letter.expired(context_.recent());
     if (late && call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);
@@ -446,8 +448,10 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
     if (const std::optional<TraceSpan>& span = letter.trace->span)
       parts_.table.trace_commit(record.shard, *span);
   }
-  for (Changes::Reply& other : changes.replies)
+  for (Changes::Reply& other : changes.replies) {
+    if (!turn.shard->kind.methods.sends_between_turns) parts_.calls.on_answer_by_handler(other.to);
     parts_.table.hold(record, late_reply(other.to, std::move(other.reply)));
+  }
 }
 
 }  // namespace shardbus::runtime

@@ -32,6 +32,16 @@ std::string still_running(const Turn& turn) {
          "; try again when it has ended, or restart its host";
 }
 
+std::string still_owes(const EntityShard& shard, const KeptPorts::Held& port) {
+  return entity_name(shard, *shard.cells.find(port.entity)) +
+         " has not answered a kept reply port yet; try again when it has, or lower its port_wait";
+}
+
+bool can_go_back(const EntityShard& shard) {
+  return shard.mode == EntityShard::Mode::moving &&
+         (shard.backend->can_resume(shard) || (shard.progress.optional && !shard.local()));
+}
+
 bool only_saves_or_loads(const EntityShard& shard) {
   if (shard.turns == 0 || shard.local()) return false;
   const auto moves_state = [](const std::shared_ptr<Turn>& turn) {
@@ -71,15 +81,29 @@ Time DrainDeadlines::due(const EntityShard& shard) const {
   return std::max(limit, std::min(shard.progress.recheck, cutoff_));
 }
 
+// Such a port counts as a running handler. Other ports hold up a move only briefly, because nothing
+// may be about to answer them.
+std::optional<KeptPorts::Held> DrainDeadlines::declared_port(const EntityShard& shard) const {
+  if (!shard.kind.behaviour.port_wait) return std::nullopt;
+  return ports_.oldest_awaited(shard.key(), context_.now, [&shard](std::string_view entity) {
+    return shard.cells.find(entity) != nullptr;
+  });
+}
+
 // Under a steady load of slow handlers there is always one, so each new one doubles the limit.
 std::string DrainDeadlines::why_put_off(EntityShard& shard) const {
   MovePatience& patience = shard.patience;
   if (!patience.applies || forced_from_ != kNever || !shard.backend->can_resume(shard)) return {};
   const Turn* const turn = oldest_handler(shard);
   patience.limit = std::clamp(patience.limit, long_handler(), context_.config.handoff_timeout);
-  if (turn == nullptr || context_.now - turn->since < patience.limit) return {};
-  if (std::exchange(patience.blamed, turn->number) != turn->number) patience.limit *= 2;
-  return still_running(*turn);
+  const auto blames = [&](Time since, std::uint64_t work) {
+    if (context_.now - since < patience.limit) return false;
+    if (std::exchange(patience.blamed, work) != work) patience.limit *= 2;
+    return true;
+  };
+  if (turn != nullptr && blames(turn->since, turn->number)) return still_running(*turn);
+  const auto port = declared_port(shard);
+  return port && blames(port->since, port->slot) ? still_owes(shard, *port) : "";
 }
 
 bool DrainDeadlines::is_patient_stop(const EntityShard& shard) const {
@@ -95,11 +119,7 @@ bool DrainDeadlines::spares_handlers(EntityShard& shard) const {
     return shard.turns == 0 && forced_from_ == kNever && shard.backend->host_leaves(shard);
   if (forced_from_ != kNever) return patient_until_ != kNever && context_.now < patient_until_;
   if (shard.backend->host_leaves(shard)) return true;
-  const bool can_go_back =
-      shard.backend->can_resume(shard) || (shard.progress.optional && !shard.local());
-  if (shard.mode != EntityShard::Mode::moving || !can_go_back ||
-      (shard.local() && !shard.patience.applies))
-    return false;
+  if (!can_go_back(shard) || (shard.local() && !shard.patience.applies)) return false;
   shard.progress.put_off = still_running(*turn);
   return true;
 }
@@ -158,6 +178,9 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   }
   if (now < due(shard)) return false;
   const Duration timeout = context_.config.handoff_timeout;
+  if (forced_from_ == kNever && !shard.backend->host_leaves(shard) && can_go_back(shard)) {
+    if (const auto port = declared_port(shard)) progress.put_off = still_owes(shard, *port);
+  }
   // The time for hooks and saving begins when the last handler has ended.
   if (progress.handler_seen > progress.advanced && oldest_handler(shard) == nullptr) {
     progress.advanced = progress.handler_seen;

@@ -1,13 +1,15 @@
 // Decides how long a draining shard may wait, and when a leaving node stops refusing moves.
 #pragma once
 
+#include "runtime/calls/kept_ports.hpp"
 #include "runtime/entity/entity_table.hpp"
 
 namespace shardbus::runtime {
 
 class DrainDeadlines {
  public:
-  DrainDeadlines(DataContext& context, AskTable& asks) : context_(context), asks_(asks) {}
+  DrainDeadlines(DataContext& context, AskTable& asks, const KeptPorts& ports)
+      : context_(context), asks_(asks), ports_(ports) {}
 
   // One `save` or `load` shows no progress while it runs, so it gets this many handoff_timeouts.
   // So does a handler of this process that awaits an ask.
@@ -37,12 +39,14 @@ class DrainDeadlines {
   [[nodiscard]] std::string why_put_off(EntityShard& shard) const;
 
  private:
+  [[nodiscard]] std::optional<KeptPorts::Held> declared_port(const EntityShard& shard) const;
   [[nodiscard]] bool spares_handlers(EntityShard& shard) const;
   [[nodiscard]] bool may_abandon(EntityShard& shard) const;
   [[nodiscard]] bool only_awaits_asks(const EntityShard& shard) const;
 
   DataContext& context_;
   AskTable& asks_;
+  const KeptPorts& ports_;
   Time forced_from_ = kNever;
   Time cutoff_ = kNever;         // for handlers
   Time patient_until_ = kNever;  // for those that outlast handoff_timeout

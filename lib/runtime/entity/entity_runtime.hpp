@@ -20,7 +20,7 @@ struct EntityRuntime {
         calls(data, asks),
         table(data, outputs, std::move(node), pooled),
         eviction(data, table, activations, asks),
-        deadlines(data, asks),
+        deadlines(data, asks, calls.kept_ports()),
         traffic(data, table, asks),
         replies(table, asks),
         cycles(data, asks, table, turns),

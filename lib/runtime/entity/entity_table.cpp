@@ -25,7 +25,7 @@ void Letter::look_up_method() {
 
 bool Letter::may_keep_port() const {
   return kind->methods.keep_ports && kept.asker() != kNoNode && !traits.outbox &&
-         kind->methods.of(message().method).keeps_ports;
+         kind->methods.of(message().method).ports.is_awaited();
 }
 
 bool Letter::is_durable_tell() const {

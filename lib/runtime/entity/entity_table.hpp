@@ -173,7 +173,7 @@ struct DrainProgress {
 struct MovePatience {
   bool applies = false;  // to the move in progress
   Duration limit{};
-  std::uint64_t blamed = 0;  // the turn that put off the last one
+  std::uint64_t blamed = 0;  // the turn or kept port that put off the last one
 };
 
 // What a shard would lose with its last host.

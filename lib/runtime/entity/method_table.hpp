@@ -8,6 +8,7 @@
 #include "base/short_text.hpp"
 #include "core/scheduler/reply_budget.hpp"
 #include "core/scheduler/slots.hpp"
+#include "runtime/calls/port_use.hpp"
 
 namespace shardbus::runtime {
 
@@ -15,8 +16,8 @@ struct MethodLoad {
   core::TimeEstimate held;     // until a call leaves its slot
   core::TimeEstimate elapsed;  // until it ends
   core::ReplyBudget replies;
-  bool suspends = false;     // a call has released its slot before its end
-  bool keeps_ports = false;  // see Call::port_must_stay
+  bool suspends = false;  // a call has released its slot before its end
+  PortUse ports;
   // For operators. The first two are estimated from samples.
   std::uint64_t calls = 0;
   double wait_seconds = 0;

@@ -227,7 +227,7 @@ bool Scheduler::advance_once(Work& work) {
   EntityShard& shard = *work.shard;
   if (work.state.stop_reason(shard.draining()) != StopReason::moved ||
       (shard.local() && shard.gate->is_closed()) ||
-      !calls_.recent_ports().any_unanswered(shard.key(), work.cell->id(), context_.now) ||
+      !calls_.kept_ports().any_awaited(shard.key(), work.cell->id(), context_.now) ||
       shard.backend->host_hurries(*work.cell))
     return false;
   if (shard.draining()) shard.progress.handler_seen = context_.now;  // the hooks keep their time
@@ -407,7 +407,8 @@ bool Scheduler::begin(Work& work, Letter& letter) {
   if (letter.call == nullptr) return false;
   letter.progress.operation_slot = letter.call->slot;
   letter.call->budget = budget;
-  letter.call->keeps_port = letter.call->port_must_stay = request.durable && letter.may_keep_port();
+  letter.call->keeps_port = request.durable && letter.may_keep_port();
+  if (letter.call->keeps_port) letter.call->ports = &letter.method().ports;
   if (letter.call->is_tell && letter.is_durable_tell())
     letter.call->tell = std::make_unique<store::OutboxMessage>(letter.copy());
   if (bytes > 0)

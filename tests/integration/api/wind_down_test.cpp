@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <shardbus/define.hpp>
+#include <shardbus/port_wait.hpp>
 #include <shardbus/store.hpp>
 
 #include "durable_fixture.hpp"
@@ -16,7 +17,13 @@ constexpr int kRooms = 16;  // some of them are in every shard
 
 struct Desk {
   std::promise<ReplyPort<int>> port;
-  std::atomic<bool> booking = false, open = false;
+  std::atomic<bool> booking = false, open = false, move_refused = false;
+};
+
+struct MoveToB {
+  std::string order = "move", type = "room", node = "b";
+  std::uint32_t shard = 0;
+  MSGPACK_DEFINE_MAP(order, type, node, shard)
 };
 
 struct Keep {};
@@ -65,14 +72,17 @@ class WindDown : public testing::TestWithParam<std::uint32_t> {
   template <class Entity>
   Node start(const char* name, std::uint32_t shards) {
     NodeOptions options{.name = name, .listen = "tcp://127.0.0.1:0", .workers = GetParam()};
-    options.log = [](LogLevel, std::string_view, std::string_view) {};
-    options.handoff_timeout = 60s;
+    options.log = [this](LogLevel, std::string_view, std::string_view text) {
+      if (text.find("kept reply port") != std::string_view::npos) desk_.move_refused = true;
+    };
+    options.handoff_timeout = handoff_timeout_;
     options.store.custom = store_;
     options.store.lease_time = 60s;
     if (!seed_.empty()) options.seeds = {seed_};
     Node node = Node::start(options).value();
     if (seed_.empty()) seed_ = node.listen_address();
-    node.host<Entity>({.shard_count = shards}, construct_with(&desk_)).check();
+    const EntityType type = defined_type<Entity>({.shard_count = shards}, construct_with(&desk_));
+    node.host(port_wait_ ? with_port_wait(type, *port_wait_) : type).check();
     node.wait_ready(60s, ++members_).check();
     lobby(node).ask(Clean{}, 60s).value();
     return node;
@@ -87,6 +97,8 @@ class WindDown : public testing::TestWithParam<std::uint32_t> {
   }
 
   Desk desk_;
+  milliseconds handoff_timeout_ = 60s;
+  std::optional<milliseconds> port_wait_;
 
  private:
   std::shared_ptr<Store> store_ = open_store({.url = "memory"}, "shardbus").value();
@@ -121,6 +133,22 @@ TEST_P(WindDown, SoDoesOneWhoseHandlerEndsDuringTheLeave) {
   port.answer(7).check();
   EXPECT_EQ(reply.get().value(), 7);
   EXPECT_EQ(left.get().text(), "");
+}
+
+TEST_P(WindDown, AMoveSparesAPortForTheDeclaredTime) {
+  handoff_timeout_ = 1s;
+  port_wait_ = 120s;
+  const Node a = start<Room>("a", 1);
+  const Node b = start<Room>("b", 1);
+  desk_.open = true;
+  auto reply = ask<Keep>(b);
+  const ReplyPort<int> port = desk_.port.get_future().get();
+  lobby(b).ask(Clean{}, 60s).value();
+  ASSERT_TRUE(
+      eventually([&a] { return a.entity("$node", "").ask<void>("order", MoveToB{}).has_value(); }));
+  ASSERT_TRUE(eventually([this] { return desk_.move_refused.load(); }));
+  port.answer(7).check();
+  EXPECT_EQ(reply.get().value(), 7);
 }
 
 TEST_P(WindDown, TheHandlerOfACanaryReachesItsNewMethodsOnOtherNodes) {

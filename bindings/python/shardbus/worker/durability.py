@@ -6,6 +6,7 @@ import ast
 import inspect
 import types
 from collections.abc import Sequence
+from datetime import timedelta
 from typing import Any, NamedTuple
 
 from .. import behaviour, checks, wire
@@ -37,6 +38,7 @@ class Durability(NamedTuple):
     strict_state: bool = False
     view: bool = False
     indexes: tuple[tuple[str, ...], ...] = ()
+    port_wait: float | timedelta | None = None
 
     @property
     def durable(self) -> bool:
@@ -58,7 +60,9 @@ class Durability(NamedTuple):
         keys = {key: value for key, value in keys.items() if value}
         if self.keep_events is not None:
             keys["keep_events"] = checks.whole("keep_events", self.keep_events, 0, wire.MAX_INTEGER)
-        for name in ("reads", "snapshot_every", "keep_events", "version", "view"):
+        if self.port_wait is not None:
+            keys["port_wait_ms"] = checks.milliseconds("port_wait", self.port_wait)
+        for name in ("reads", "snapshot_every", "keep_events", "version", "view", "port_wait"):
             if not self.durable and getattr(self, name) != self._field_defaults[name]:
                 raise InvalidArgument(f"{name}={getattr(self, name)!r} is for durable types; add "
                                       "persistence='state' or 'events'")

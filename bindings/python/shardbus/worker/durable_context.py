@@ -28,7 +28,8 @@ if TYPE_CHECKING:
     from .worker import Worker
 
 _ROLLED_BACK = "the entity was rolled back before it replied"
-_STOPPED = (UnknownOutcome.code, b"the entity stopped before its state could be saved")
+_STOPPED = (UnknownOutcome.code,
+            b"the entity stopped before its state could be saved; raise its type's port_wait")
 _SAVE = 3  # the effect that asks for this method
 _KEEP = 4  # the effect that asks for a deactivation instead of a drop
 _MAX_LATE_TELLS = 65_536

@@ -71,6 +71,7 @@ class Options(TypedDict, total=False):
     spread_zones: bool
     view: bool
     indexes: Sequence[str | Sequence[str]]
+    port_wait: float | timedelta | None
 
 
 class _Marker:
@@ -138,7 +139,8 @@ def host(name: str, shards: int = 256, *,
          validate: bool = False, max_concurrency: int | None = None,
          redelivery: Redelivery | None = None, roles: str | Iterable[str] = (),
          spread_zones: bool = False, view: bool = False,
-         indexes: Sequence[str | Sequence[str]] = ()) -> Callable[[_Class], _Class]:
+         indexes: Sequence[str | Sequence[str]] = (),
+         port_wait: float | timedelta | None = None) -> Callable[[_Class], _Class]:
     """Like `define`, but all that protects data is off until an option turns it on.
 
     The entities are kept in memory for good, and their arguments are not checked.
@@ -155,7 +157,7 @@ def host(name: str, shards: int = 256, *,
                        spread_zones)
     durability = Durability("none" if persistence is None else persistence, remember, reads,
                             snapshot_every, keep_events, version, strict_state, view,
-                            index_fields(indexes))
+                            index_fields(indexes), port_wait)
     checks.flag("validate", validate)
     settings.update(durability.encode())
 
