@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
 import shardbus
@@ -201,3 +201,28 @@ def test_a_canary_that_has_stopped_is_not_awaited_because_another_node_leaves():
         absent = entity.ask_future("scan", timeout=PATIENCE)
         assert entity.ask("add", timeout=10) == 2
         assert isinstance(absent.exception(), shardbus.Expired)
+
+
+def test_new_nodes_get_ready_while_long_handlers_hold_all_shards():
+    entered, gate = [], Future()
+
+    @shardbus.host("job", shards=3)
+    class Job:
+        async def run(self):
+            entered.append(self)
+            return await asyncio.shield(asyncio.wrap_future(gate))
+
+    with Cluster(*FLAGS) as site:
+        a, b, c = site.start("a", "b", "c")
+        site.worker(a, [Job])
+        site.wait(types=["job"])
+        asks = [a.client.entity("job", str(number)).ask_future("run", timeout=10 * PATIENCE)
+                for number in range(16)]
+        wait_until(lambda: len(entered) == len(asks), "all handlers run")
+        for node in (b, c):
+            site.worker(node, [Job])
+        wait_until(lambda: "move.put_off" in a.log(), "a move is put off")
+        wait_until(lambda: all(node.ctl_json("status")["ready"] for node in site), "all are ready")
+        assert set(a.owners("job")) == {"a"}
+        gate.set_result(1)
+        assert {ask.result() for ask in asks} == {1}

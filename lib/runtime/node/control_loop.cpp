@@ -144,6 +144,7 @@ void ControlLoop::loop() {
     const std::shared_ptr<const ClusterView> current = view();
     history_.observe(now, current);
     readiness_.update(current);
+    last_view_ = current;
     steer_databases(*current);
     // It may have stood still since, and that is for the next round to judge.
     link_.watch(now);
@@ -314,6 +315,7 @@ std::shared_ptr<const ClusterView> ControlLoop::view() const {
   }
   if (!view->status.in_cluster) view->waits_for = discovery_.waits_for();
   view->founded_anew = discovery_.founded_anew();
+  if (last_view_ != nullptr) view->put_off = types_put_off(*last_view_, *view);
   return view;
 }
 

@@ -132,6 +132,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   Discovery discovery_;
   AdminHistory history_;
   AdminDesk admin_;
+  std::shared_ptr<const ClusterView> last_view_;
   bool placement_reported_ = false;
 
   std::mutex mutex_;

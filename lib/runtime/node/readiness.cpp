@@ -84,7 +84,32 @@ std::string why_no_coordinator(const control::ControlStatus& status) {
          down + " if " + (count == 1 ? "it is" : "they are") + " gone for good";
 }
 
+// The owner then keeps the shard under a new generation.
+bool was_called_off(const TypeTable& before, const TypeTable& after) {
+  for (std::size_t i = 0; i < std::min(before.entries.size(), after.entries.size()); ++i) {
+    const TableEntry &was = before.entries[i], &is = after.entries[i];
+    if (is.owner != kNoNode && is.owner == was.owner && is.generation != was.generation)
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+std::set<std::string> types_put_off(const ClusterView& before, const ClusterView& view) {
+  if (before.table == view.table) return before.put_off;
+  std::set<std::string> types;
+  for (const HostedType& host : view.hosts) {
+    const TypeTable *const was = find(*before.table, host.name), *const is =
+                                                                     find(*view.table, host.name);
+    if (was == nullptr || is == nullptr ||
+        std::ranges::find(is->entries, view.status.self.key, &TableEntry::owner) !=
+            is->entries.end())
+      continue;
+    if (before.put_off.contains(host.name) || was_called_off(*was, *is)) types.insert(host.name);
+  }
+  return types;
+}
 
 std::string why_not_ready(const ClusterView& view, std::uint32_t members) {
   const control::ControlStatus& status = view.status;
@@ -115,7 +140,8 @@ std::string why_not_ready(const ClusterView& view, std::uint32_t members) {
     if (status.awaits_server && host.placement.persistence != Persistence::none) continue;
     const TypeTable* type = find(*view.table, host.name);
     if (type == nullptr) return "type " + host.name + " has no shards given out";
-    if (gets_shards(view, host) && waits_for_share(*type, status.self.key)) {
+    if (!view.put_off.contains(host.name) && gets_shards(view, host) &&
+        waits_for_share(*type, status.self.key)) {
       return "this node has no shard of " + host.name + " yet";
     }
   }

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "base/time.hpp"
@@ -21,7 +22,12 @@ struct ClusterView {
   std::string waits_for{};                       // while it is in no cluster: whom, and why
   Time founded_anew = kNever;                    // when this node founded its lost cluster anew
   std::vector<HostedType> known{};               // with the workers of the other members
+  std::set<std::string> put_off{};               // see types_put_off
 };
+
+// The hosted types for which a move was called off while this node has been waiting for a shard.
+// Long handlers can cause that again and again, so readiness must not depend on a share of them.
+std::set<std::string> types_put_off(const ClusterView& before, const ClusterView& view);
 
 // Why the cluster is not ready from this node's point of view; empty if it is.
 std::string why_not_ready(const ClusterView& view, std::uint32_t members);
