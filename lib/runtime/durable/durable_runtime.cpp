@@ -33,6 +33,18 @@ const Cell* active_cell(const DurableShard& shard, const ActivationName& name) {
   return alive ? cell : nullptr;
 }
 
+// Ahead of the queued messages, which could wait for its output or be rolled back with it.
+void save_next(EntityRuntime& entities, EntityShard& shard, const Cell& cell) {
+  entities.request_save(shard, cell);
+  if (cell.work == nullptr) return;
+  Letters& mailbox = cell.work->mailbox;
+  Letter* const queued = mailbox.find(std::mem_fn(&Letter::is_save_request));
+  if (queued == nullptr) return;
+  std::unique_ptr<Letter> save = mailbox.take(*queued);
+  save->sequence = 0;
+  mailbox.put_back(std::move(save));
+}
+
 }  // namespace
 
 DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links& links,
@@ -160,7 +172,7 @@ void DurableRuntime::save_before(EntityShard& shard, const ActivationName& holde
   if (cell == nullptr) return entities_.outputs.fail_unsaved({std::move(late)});
   std::vector<Changes::Reply>& waiting = durable.late_replies[holder.id];
   waiting.push_back(std::move(late));
-  if (waiting.size() == 1) entities_.request_save(shard, *cell);
+  if (waiting.size() == 1) save_next(entities_, shard, *cell);
 }
 
 void DurableRuntime::after_save(EntityShard& shard, const ActivationName& sender, Send send) {
@@ -173,14 +185,7 @@ void DurableRuntime::after_save(EntityShard& shard, const ActivationName& sender
     return entities_.outputs.after_commit(shard.output, OutputSource::of(sender.id, sender.number),
                                           std::move(send));
   durable.late_sends[sender.id].push_back(std::move(send));
-  entities_.request_save(shard, *cell);
-  if (shard.draining()) return;
-  // It goes first, or the rollback of another message could take the change along.
-  Letters& mailbox = cell->work->mailbox;
-  std::unique_ptr<Letter> save =
-      mailbox.take(*mailbox.find([](const Letter& one) { return one.next == nullptr; }));
-  save->sequence = 0;
-  mailbox.put_back(std::move(save));
+  save_next(entities_, shard, *cell);
 }
 
 void DurableRuntime::release_sends(EntityShard& shard, std::string_view id, bool saved) {

@@ -67,3 +67,13 @@ class Changes:
             return None
         return wire.pack((version, self.state, self.events, self.erase, self.tells, self.reminders,
                           self.replies))
+
+
+class OlderOutput:
+    """The part of a turn's changes that the tasks and callbacks of earlier turns have added."""
+
+    __slots__ = ("tells", "answers")
+
+    def __init__(self) -> None:
+        self.tells: list[Call] = []
+        self.answers: dict[Port, tuple[int, bytes]] = {}

@@ -41,7 +41,10 @@ class DurableActivation(Activation):
         if self.entity is None and turn.reason is None:
             return LINK if self._state is None else THREAD, self.start
         if turn.is_invoke and turn.method == SAVE_METHOD:
-            return LOOP if self.place("save") is LOOP else LINK, self._save_late
+            return LOOP if self._saves_on_loop() else LINK, self._save_late
+        if (turn.reason is not None and self.entity is not None and not self.kind.on_deactivate
+                and self.context._awaits_save and self._saves_on_loop()):
+            return LOOP, self._stop
         if turn.is_invoke and turn.method == VIEW_METHOD and self.kind.has_view:
             return self.place("save"), self._reindex
         return super().plan(turn)
@@ -77,8 +80,12 @@ class DurableActivation(Activation):
         turn.look_for_background()
         return None
 
+    def _saves_on_loop(self) -> bool:
+        """Elsewhere, a save could overlap with the callbacks that change the state."""
+        return self.place("save") is LOOP or (self.context._sends_from_loop and not self.pinned)
+
     def _saves(self, turn: Turn) -> bool:
-        return self.context._awaits_save and self.place("save") is LOOP
+        return False  # no state is handed over
 
     async def _last_state(self, turn: DurableTurn) -> Failure | None:
         usable = self.entity is not None and not self.context._rolled_back

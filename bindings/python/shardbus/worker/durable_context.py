@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import threading
 import weakref
@@ -17,7 +18,7 @@ from ..error_table import HandlerFailed, Overloaded, Rejected, StaleOwner, TooLa
 from ..replies import Answer
 from . import audit
 from .background import Background, Holders, Work
-from .changes import Changes, Port
+from .changes import Changes, OlderOutput, Port
 from .context import _PASSIVATE, TIMER_NAME_BYTES, Context, ReplyPort
 from .late_asks import LateAsks
 
@@ -29,7 +30,8 @@ if TYPE_CHECKING:
 
 _ROLLED_BACK = "the entity was rolled back before it replied"
 _STOPPED = (UnknownOutcome.code,
-            b"the entity stopped before its state could be saved; raise its type's port_wait")
+            b"the entity stopped before its state could be saved; raise its type's port_wait, "
+            b"or the deadline of the stop")
 _SAVE = 3  # the effect that asks for this method
 _KEEP = 4  # the effect that asks for a deactivation instead of a drop
 _MAX_LATE_TELLS = 65_536
@@ -62,6 +64,7 @@ class DurableContext(Context):
         self._has_output = False
         self._served = False  # a handler has been called
         self._has_loose_output = False  # that no report covers; it may wait for a save or credit
+        self._sends_from_loop = False  # a task or callback there has asked for a save
         self._kept = False  # the node knows that it needs a deactivation
 
     def entity(self, type_name: str | type, entity_id: EntityId) -> Any:
@@ -135,6 +138,12 @@ class DurableContext(Context):
         work = getattr(scope, "work", None)
         return bool(scope and work and work.abandoned and scope.context is self)
 
+    def _is_older_work(self) -> bool:
+        """True in a task or callback of a turn that has ended."""
+        scope = SCOPE.get()
+        return bool(scope and scope.context is self and scope not in self._open
+                    and not isinstance(scope, _EntityCaller))
+
     def _turn_for(self, action: str, writes: bool) -> DurableTurn:
         self._refuse_in_apply(action)
         with self._lock:
@@ -168,6 +177,8 @@ class DurableContext(Context):
             # No save follows an object's last turn, so that takes tells until its report.
             if turn is not None and (not turn.sealed or turn.is_last):
                 turn.changes.add_tell(call)
+                if self._is_older_work():
+                    turn.older_output().tells.append(call)
                 return True
         return self._hold_late_tell(call)
 
@@ -300,6 +311,8 @@ class DurableContext(Context):
                 self._answer_after_save(port, answer)
             elif turn is not None:
                 turn.hold_answer(port, answer)
+                if port not in turn.answers and self._is_older_work():
+                    turn.older_output().answers[port] = answer
             else:
                 if undone and reveals_state:
                     answer = (HandlerFailed.code, _ROLLED_BACK.encode())
@@ -315,7 +328,17 @@ class DurableContext(Context):
         elif len(self._late) == 1:
             self._request_save()
 
+    def _save_later(self, output: OlderOutput) -> None:
+        """The turn that was to commit it has been refused, but has left the entity as it was."""
+        if output.tells:
+            self._late_tells = self._late_tells or Changes()
+            for call in output.tells:
+                self._late_tells.add_tell(call)
+        self._late += output.answers.items()
+        self._request_save()
+
     def _request_save(self) -> None:
+        self._sends_from_loop |= asyncio._get_running_loop() is not None
         self._flush_reports()
         super()._send_effect(
             wire.envelope(wire.Kind.EFFECT, self._activation, _SAVE, b"", 0, 0, "", b""))
@@ -345,7 +368,8 @@ class DurableContext(Context):
 
     def _fail_late_answers(self) -> None:
         while self._late:
-            stopped = replies.encode_answer(self._late.pop()[0], _STOPPED)
+            answer = (UnknownOutcome.code, _ROLLED_BACK.encode()) if self._rolled_back else _STOPPED
+            stopped = replies.encode_answer(self._late.pop()[0], answer)
             self._worker._protocol.post_answer(stopped, self.epoch)
 
     def _keep(self, port: ReplyPort) -> ReplyPort:

@@ -15,7 +15,7 @@ from ..replies import Answer
 from ..session.session import Session
 from . import audit
 from .background import Work, drop_frames
-from .changes import Changes, Port
+from .changes import Changes, OlderOutput, Port
 from .context import ReplyPort
 from .durable_context import SAVE_METHOD, VIEW_METHOD, DurableContext
 from .invocation import awaitable
@@ -36,7 +36,7 @@ _REPORTED = Changes()  # nothing is added to a turn that is no longer open
 
 class DurableTurn(Turn):
     __slots__ = ("changes", "answers", "writes", "failure", "declined", "_single", "work",
-                 "check", "_holders", "_carried", "saving")
+                 "check", "_holders", "_carried", "saving", "_older", "_found")
 
     durable = True
     context: DurableContext
@@ -57,6 +57,8 @@ class DurableTurn(Turn):
         self.saving = False  # a read has begun to store the changes of background work
         self._holders = 0  # of the entity, before the handler
         self._carried: Changes | None = None  # of background work, which a rejected read commits
+        self._older: OlderOutput | None = None
+        self._found: bytes | None = None  # the state before the handler, if it may be unsaved
 
     @property
     def is_last(self) -> bool:
@@ -74,6 +76,10 @@ class DurableTurn(Turn):
             self.work = Work(self.context._background)
             self.work.outlives = self.started
         return self.work
+
+    def older_output(self) -> OlderOutput:
+        self._older = self._older or OlderOutput()
+        return self._older
 
     def admit(self) -> bool:
         context = self.context
@@ -104,12 +110,21 @@ class DurableTurn(Turn):
         if kind.has_events and context._baseline.exact and not context._rolled_back:
             context._find_outside_change()
             self._start_check(context._baseline.known)
+        elif (context._kept_ports or context._late) and self._may_be_refused():
+            self._found = context._baseline.image()
         if context._rolled_back and self.is_invoke:
             # If each new object is spoiled before its first message, skipping would never end.
             if context._served and not self.started:
                 context._request_replacement()
             else:
                 self.failure = Failure(FAILED, _UNDONE)
+
+    def _may_be_refused(self) -> bool:
+        """For a write to a state. One with maps is too large to be packed just in case."""
+        kind = self.subject.kind
+        if self.checked or not self.is_invoke or self.method == SAVE_METHOD:
+            return False
+        return not kind.state.has_maps or kind.audit.expects_rejection(self.method)
 
     def _start_check(self, before: bytes | None) -> None:
         self.check = TurnCheck(self.context, self.subject.kind.audit, self.method, self.writes,
@@ -207,7 +222,12 @@ class DurableTurn(Turn):
             self._refuse_read(error)
         elif not self._may_keep_object(error):
             return failure
-        self.failure = failure
+        elif (older := self._older) is not None:
+            with self.context._lock:
+                self.changes.replies = [one for one in self.changes.replies
+                                        if one[:2] not in older.answers]
+                self.context._save_later(older)
+        self.failure, self._older = failure, None
         return None
 
     def _may_keep_object(self, error: BaseException | None) -> bool:
@@ -222,6 +242,9 @@ class DurableTurn(Turn):
         if self._leaves_work(error):
             return False
         if context._baseline.is_intact() if kind.has_events else context._journal.matches_store():
+            return True
+        if self._found and context._journal.has_saved and self._found == context._baseline.image():
+            context._baseline.known = None  # the change is a callback's, and has yet to be saved
             return True
         if kind.has_events and (place := context._baseline.change_since(context._baseline.known)):
             kind.audit.log(audit.OUTSIDE_APPLY, self.method, place)
@@ -396,6 +419,7 @@ class DurableTurn(Turn):
 
     def close(self, outcome: int, session: Session) -> bytes | None:
         context, data = self.context, self._close(outcome, session)
+        self._older = self._found = None  # tasks may keep the turn for long
         if ((context._exposed or context._has_loose_output or context._kept_ports is not None)
                 and not (context._kept or context._ended)):
             context._ask_to_be_kept()
