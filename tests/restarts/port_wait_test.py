@@ -2,6 +2,7 @@
 
 import asyncio
 import queue
+import threading
 from concurrent.futures import wait
 
 import pytest
@@ -14,24 +15,27 @@ from waiting import wait_until
 PATIENCE = 120
 NEVER = 10 * PATIENCE  # a test that waits for this fails
 FULL = pytest.mark.full
+EVERY_WAY = pytest.mark.parametrize(("office", "how"), [
+    ("--handoff-timeout=600s", "move"), (f"--leave-timeout={NEVER}s", "broker"),
+    (f"--leave-timeout={NEVER}s", "worker")], indirect=["office"])
 
 
 class Office(Cluster):
     """Its desks answer `poll` in their hook, and leave the ports of `hand_out` to the test."""
 
-    def __init__(self, store):
-        super().__init__(*FLAGS, f"--leave-timeout={NEVER}s", "--store", store, fixed=True)
+    def __init__(self, store, limit):
+        super().__init__(*FLAGS, limit, "--store", store, fixed=True)
         self.ports = queue.Queue()
 
-    def desk_type(self, port_wait):
+    def desk_type(self, port_wait, **options):
         ports = self.ports
 
-        @shardbus.define("desk", shards=4, port_wait=port_wait)
+        @shardbus.define("desk", shards=4, port_wait=port_wait, **options)
         class Desk:
             state: int
 
-            def __init__(self):
-                self.polls = []
+            def __init__(self, ctx):
+                self.ctx, self.polls, self.sleepers = ctx, [], []
 
             async def count(self):
                 self.state += 1
@@ -43,18 +47,50 @@ class Office(Cluster):
             async def promise(self, reply: shardbus.ReplyPort):
                 asyncio.get_running_loop().call_later(3, reply.send, 1)
 
+            async def promise_slowly(self, reply: shardbus.ReplyPort):
+                ports.put(None)
+                await asyncio.sleep(1)
+                await self.promise(reply)
+
+            async def echo(self, reply: shardbus.ReplyPort):
+                asyncio.get_running_loop().call_later(0.1, reply.send, 1)
+
+            async def delegate(self, to: str, reply: shardbus.ReplyPort):
+                async def ask_later():
+                    await asyncio.sleep(1)
+                    reply.send(await self.ctx.entity("desk", to).ask_async("echo", timeout=NEVER))
+
+                self.task = asyncio.create_task(ask_later())
+
+            async def tell_self(self, reply: shardbus.ReplyPort):
+                self.sleepers.append(reply)
+                own = self.ctx.entity("desk", self.ctx.id)
+                asyncio.get_running_loop().call_later(1, own.tell, "wake")
+
+            async def sleep(self, seconds: float, reply: shardbus.ReplyPort):
+                self.sleepers.append(reply)
+                self.ctx.set_timer("alarm", seconds, "wake")
+
+            async def wake(self):
+                self.sleepers.pop(0).send(1)
+
+            async def publish(self):
+                while self.polls:
+                    self.polls.pop().send(1)
+
             async def poll(self, reply: shardbus.ReplyPort):
                 self.polls.append(reply)
 
             @shardbus.on_deactivate
             async def answer_polls(self, reason):
-                for port in self.polls:
-                    port.send(1)
+                await self.publish()
+                self.sleepers.clear()
 
         return Desk
 
-    def bring_up(self, port_wait, nodes="ab"):
-        self.hosts = [self.worker(node, [self.desk_type(port_wait)]) for node in self.start(*nodes)]
+    def bring_up(self, port_wait, nodes="ab", **options):
+        desk = self.desk_type(port_wait, **options)
+        self.hosts = [self.worker(node, [desk]) for node in self.start(*nodes)]
         self.wait(types=["desk"])
         wait_until(lambda: self["a"].owners("desk").count("a") == 4 // len(nodes), "it is balanced")
         self.wait(types=["desk"])
@@ -62,13 +98,21 @@ class Office(Cluster):
                          if self.where("desk", name)["owner"] == "a")
         self.desk = self[nodes[-1]].client.entity("desk", self.name)
 
-    def keep_port(self, method):
-        ask = self.desk.ask_future(method, timeout=NEVER)
+    def keep_port(self, method, payload=None):
+        ask = self.desk.ask_future(method, payload, timeout=NEVER)
         self.desk.ask("count", timeout=PATIENCE)  # so the handler has ended
         return ask
 
     def move(self):
         return self.ctl("move", f"desk:{self.where('desk', self.name)['shard']}", "b")
+
+    def disturb(self, how, deadline=NEVER):
+        if how == "move":
+            assert self.move().returncode == 0
+        elif how == "worker":
+            assert self.hosts[0].stop(deadline).clean
+        else:
+            self.stop_a()
 
     def stop_a(self):
         self["a"].daemon.terminate()
@@ -76,8 +120,9 @@ class Office(Cluster):
 
 
 @pytest.fixture
-def office():
-    with Postgres() as server, Office(server.url) as site:
+def office(request):
+    limit = getattr(request, "param", f"--leave-timeout={NEVER}s")
+    with Postgres() as server, Office(server.url, limit) as site:
         yield site
 
 
@@ -127,13 +172,96 @@ def test_balancing_goes_on_once_a_slow_port_is_answered(office):
     wait_until(lambda: office["a"].owners("desk").count("b") == 2, "it is balanced", PATIENCE)
 
 
-def test_a_release_that_needs_no_wait_does_not_shorten_that_of_another(office):
-    office.bring_up(None)
-    office.desk.ask("count", timeout=PATIENCE)  # it stays with the first worker
+@pytest.mark.parametrize("old", [None, pytest.param(NEVER, marks=FULL)])
+def test_the_time_is_that_of_the_release_that_has_kept_the_port(office, old):
+    office.bring_up(old, "a")
+    ask = office.desk.ask_future("promise_slowly", timeout=PATIENCE)
+    office.ports.get(timeout=PATIENCE)
     office.worker(office["a"], [office.desk_type(0)])
-    ask = office.keep_port("promise")
+    office.disturb("worker")
+    assert ask.result() == 1
+
+
+@pytest.mark.parametrize("nodes", ["a", pytest.param("ab", marks=FULL)])
+def test_a_stop_waits_for_a_timer_whose_port_the_hook_would_drop(office, nodes):
+    office.bring_up(None, nodes)
+    office.desk.ask("sleep", 0.01, timeout=PATIENCE)
+    ask = office.keep_port("sleep", 1)
     office.stop_a()
+    assert ask.result() == 1
+
+
+def test_a_port_that_the_hook_drops_counts_as_cut(office):
+    office.bring_up(0)
+    ask = office.keep_port("sleep", NEVER)
+    office["a"].daemon.terminate()
+    assert office["a"].wait_ended(PATIENCE) == 6
+    assert isinstance(ask.exception(), shardbus.NoReply)
+
+
+@pytest.mark.parametrize("office", ["--handoff-timeout=600s"], indirect=True)
+def test_no_move_waits_for_a_poll_that_only_handlers_and_a_hook_answer(office):
+    office.bring_up(None)
+    office.keep_port("poll")
+    office.desk.ask("publish", timeout=PATIENCE)
+    poll = office.keep_port("poll")
+    office.disturb("move")
+    assert poll.result(PATIENCE) == 1
+
+
+@pytest.mark.parametrize("how", ["move", "broker", pytest.param("worker", marks=FULL)])
+def test_nothing_waits_for_a_port_whose_caller_has_given_up(office, how):
+    office.bring_up(NEVER)
+    with pytest.raises(shardbus.Timeout):
+        office.desk.ask("poll", timeout=0.5, operation="only")
+    office.disturb(how)
+
+
+@EVERY_WAY
+def test_callbacks_may_tell_their_entity_to_answer_while_calls_keep_coming(office, how):
+    office.bring_up(NEVER)
+
+    def call(_):
+        office.desk.tell("count")
+        return office.desk.ask_future("tell_self", timeout=PATIENCE)
+
+    asks = calls_during(call(0).result, call)
+    asks += calls_during(lambda: office.disturb(how), call)
+    assert {ask.result() for ask in asks} == {1}
+
+
+@EVERY_WAY
+def test_a_reply_may_depend_on_the_kept_port_of_a_neighbour(office, how):
+    office.bring_up(NEVER)
+    shard = office.where("desk", office.name)["shard"]
+    neighbour = next(name for name in map(str, range(64, 256))
+                     if office.where("desk", name)["shard"] == shard)
+    office.desk.ask("echo", timeout=PATIENCE)
+    ask = office.keep_port("delegate", neighbour)
+    office.disturb(how)
     assert ask.result(PATIENCE) == 1
+
+
+@pytest.mark.parametrize("options", [{"idle_timeout": 0.2}, {"max_active": 1}])
+def test_passivation_waits_for_a_declared_port(office, options):
+    office.bring_up(NEVER, "a", **options)
+    ask = office.keep_port("hand_out")
+    office["a"].client.entity("desk", "another").ask("count", timeout=PATIENCE)
+    assert not wait([ask], 1).done
+    assert office.desk.ask("count", timeout=PATIENCE) == 2
+    office.ports.get().send(7)
+    assert ask.result(PATIENCE) == 7
+
+
+@FULL
+@pytest.mark.parametrize("how", ["broker", "worker"])
+@pytest.mark.parametrize("office", ["--leave-timeout=24s"], indirect=True)
+def test_a_declared_port_may_use_more_than_half_of_the_deadline(office, how):
+    office.bring_up(NEVER)
+    ask = office.keep_port("hand_out")
+    threading.Timer(15, office.ports.get().send, [7]).start()
+    office.disturb(how, 24)
+    assert ask.result(PATIENCE) == 7
 
 
 @FULL

@@ -209,18 +209,6 @@ def test_and_so_do_those_whose_shards_return_after_a_restart(hotel, each):
     assert {ask.result() for batch in calls_during(restart, call) for ask in batch} == {1}
 
 
-@pytest.mark.parametrize("hotel", [10 * PATIENCE], indirect=True)
-def test_no_stop_waits_for_a_poll_that_handlers_and_a_hook_answer(hotel):
-    hotel.old = hotel.polite
-    hotel.bring_up("ab")
-    idle, busy, *_ = hotel.rooms_of_a()
-    poll = hotel.begin_poll(idle)
-    hotel.begin_poll(busy)
-    busy.ask("publish", timeout=PATIENCE)
-    stop(hotel, "broker", None)
-    assert poll.result() == 1
-
-
 def room_with_hook_and_callbacks(hotel):
     hotel.old = hotel.polite
     hotel.bring_up("ab")
@@ -292,16 +280,18 @@ def test_the_last_worker_leaves_further_ports_to_its_successor(hotel):
 
 
 @FULL
-def test_the_long_polls_of_the_manual_survive_a_restart():
+@pytest.mark.parametrize(("kind", "method", "reply"), [
+    ("feed", "poll", ""), ("checkout", "pay", "paid")])
+def test_the_examples_of_the_manual_survive_a_restart(kind, method, reply):
     names, page = {}, (SOURCE / "lib/docs/deploy/restarts.md").read_text()
-    exec(re.search(r"```python\n(.*?)```", page, re.S)[1], names)
+    exec("".join(re.findall(r"```python\n(.*?)```", page, re.S)), names)
     with (Postgres() as server,
           Cluster(*FLAGS, f"--leave-timeout={DEADLINE}s", "--store", server.url,
                   fixed=True) as site):
         a, b = site.start("a", "b")
         for node in site:
-            site.worker(node, [names["Feed"]])
-        site.wait(types=["feed"])
+            site.worker(node, [names[kind.title()]])
+        site.wait(types=[kind])
         client = site.enter_context(shardbus.connect([a.address, b.address], timeout=PATIENCE))
 
         def restart_both():
@@ -309,9 +299,10 @@ def test_the_long_polls_of_the_manual_survive_a_restart():
                 node.daemon.terminate()
                 assert node.wait_ended(PATIENCE) == 0
                 node.start()
-                wait_until(lambda: set(a.owners("feed")) == {"a", "b"}, "both own shards", PATIENCE)
+                wait_until(lambda: set(a.owners(kind)) == {"a", "b"}, "both own shards", PATIENCE)
 
-        def poll(number):
-            return client.entity("feed", str(number % ROOMS)).ask_future("poll", timeout=PATIENCE)
+        def call(number):
+            order = str(number) if kind == "checkout" else None
+            return client.entity(kind, str(number % ROOMS)).ask_future(method, order, PATIENCE)
 
-        assert {one.result() for one in calls_during(restart_both, poll)} == {""}
+        assert {one.result() for one in calls_during(restart_both, call)} == {reply}

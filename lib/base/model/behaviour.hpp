@@ -38,11 +38,6 @@ struct Behaviour {
   friend bool operator==(const Behaviour&, const Behaviour&) = default;
 };
 
-// How long a move waits for the ports of a type that has not declared that.
-inline std::chrono::milliseconds default_port_wait(Duration handoff_timeout) {
-  return std::chrono::ceil<std::chrono::milliseconds>(handoff_timeout / 2);
-}
-
 struct EntityType;
 Behaviour behaviour_of(const EntityType& type);
 // Sorted, and joined by commas.

@@ -120,9 +120,16 @@ bool RemoteBackend::host_leaves(const EntityShard& shard) {
   return worker != nullptr && worker->leaving && worker->has_deadline;
 }
 
-bool RemoteBackend::host_hurries(const Cell& cell) {
+std::optional<Duration> RemoteBackend::port_wait(const EntityShard& shard, const Cell& cell) {
+  const WorkerActivation* const active = workers_.activations().of(cell);
+  if (active == nullptr) return Backend::port_wait(shard, cell);
+  return active->worker->behaviours[shard.kind.info->name].port_wait;
+}
+
+PortLimits RemoteBackend::port_limits(const Cell& cell) {
   const Worker& worker = *workers_.activations().of(cell)->worker;
-  return worker.stops && worker.has_deadline && context_.now >= worker.winds_down_until;
+  if (!worker.stops || !worker.has_deadline) return {};
+  return {worker.winds_down_until, worker.replies_until};
 }
 
 bool RemoteBackend::may_start_unread(const EntityShard& shard, Time sent_until) {

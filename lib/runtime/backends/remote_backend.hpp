@@ -60,7 +60,8 @@ class RemoteBackend final : public Backend {
   std::uint64_t worker_of(const EntityShard& shard) override;
   bool awaits_its_worker(const EntityShard& shard) override;
   bool host_leaves(const EntityShard& shard) override;
-  bool host_hurries(const Cell& cell) override;
+  std::optional<Duration> port_wait(const EntityShard& shard, const Cell& cell) override;
+  PortLimits port_limits(const Cell& cell) override;
   bool may_start_unread(const EntityShard& shard, Time sent_until) override;
   bool keeps_objects(const EntityShard& shard) override;
   bool can_resume(const EntityShard& shard) override;

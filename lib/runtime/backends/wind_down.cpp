@@ -45,14 +45,17 @@ Time WindDown::oldest_handler(const Worker* worker) const {
 bool WindDown::step(Time until, const Worker* worker, bool gets_shards) {
   const Time now = context_.now;
   has_successor_ = worker != nullptr && gets_shards;
-  if (holds_ && now >= reviewed_ + kReviewEvery) review_held();
+  const auto host = worker != nullptr ? std::optional(worker->key()) : std::nullopt;
+  if (holds_ && now >= reviewed_ + kReviewEvery) {
+    callbacks_may_ask_ = entities_.calls.awaits_kept_port(host, began_);
+    review_held();
+  }
   if (ended_ != kNever) return true;
   began_ = std::min(began_, now);
   until_ = until;
   const bool has_keepers = std::ranges::any_of(
       entities_.table.kinds(), [](const EntityKind& kind) { return kind.methods.keep_ports; });
-  const bool owes = has_keepers && entities_.calls.awaits_kept_port(
-                                       worker ? std::optional(worker->key()) : std::nullopt);
+  const bool owes = has_keepers && entities_.calls.awaits_kept_port(host);
   canary_ = gets_shards && has_canary(worker);
   oldest_work_ = canary_ ? oldest_handler(worker) : kNever;
   if (owes) oldest_work_ = std::min(oldest_work_, began_);
@@ -69,6 +72,7 @@ void WindDown::stop_holding() {
 }
 
 bool WindDown::is_awaited_here(const Letter& letter) const {
+  if (letter.is_background_ask()) return callbacks_may_ask_;
   const auto runs = [this](const wire::ChainLink& link) {
     const TypeInfo* const type = catalog_.find(link.type);
     const std::optional<ShardId> id = type == nullptr ? std::nullopt : type->find_shard(link.id);
@@ -84,15 +88,16 @@ bool WindDown::is_awaited_here(const Letter& letter) const {
 }
 
 // Another message behind it may be what lets the entity answer. But a steady mix of both would
-// never end, so that counts only for half of the time.
+// never end, so that counts only for half of the time, and not if a `port_wait` limits the wait
+// anyway.
 bool WindDown::adds_port(const Work& work, const Letter& letter) const {
   if (!letter.may_keep_port()) return false;
   if (letter.queued <= began_ && !catalog_.hosted_elsewhere(letter.kind->info->name)) return false;
   const auto is_other = [](const Letter& one) {
     return !one.may_keep_port() && !one.is_save_request();
   };
-  return ended_ != kNever || context_.now - began_ >= until_ - context_.now ||
-         work.mailbox.find(is_other) == nullptr;
+  return letter.kind->behaviour.port_wait || ended_ != kNever ||
+         context_.now - began_ >= until_ - context_.now || work.mailbox.find(is_other) == nullptr;
 }
 
 // A call may start if it is much shorter than the work that is running anyway, so the wait still
@@ -124,19 +129,28 @@ bool WindDown::takes(const Work& work, Letter& letter) const {
   const bool ends_soon =
       oldest_work_ > began_ && oldest_work_ > context_.now - 2 * entities_.deadlines.long_handler();
   const bool may_yield = !would_be_cut && (ended_ == kNever ? !ends_soon : has_successor_);
+  // An entity's tell cannot pass this message if the same entity may have sent both.
+  const bool blocks_tells = !would_be_cut && ended_ == kNever && letter.is_from_entity() &&
+                            entities_.calls.kept_ports().any(work.shard->key(), work.cell->id());
   return work.mailbox.find([&](const Letter& one) {
+    if (blocks_tells && !one.traits.chained && !one.is_background_ask() && one.is_from_entity())
+      return true;
     return is_awaited_here(one) || (may_yield && is_overdue(one));
   }) != nullptr;
 }
 
 // The reply through a kept port leaves only after a save, which has no place in any sender's order.
+// It may also need a timer or a callback's tell, which can pass the calls of clients.
 bool WindDown::admits_while_holding(Work& work, Letter& letter) {
   if (takes(work, letter)) return true;
-  const auto is_save_request = std::mem_fn(&Letter::is_save_request);
-  if (is_save_request(*work.mailbox.front()) || work.mailbox.find(is_save_request) == nullptr)
-    return false;
-  for (Letters held = work.mailbox.take_if(std::not_fn(is_save_request)); !held.empty();)
-    work.mailbox.push(held.pop());
+  const Letter* next = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
+  if (next == nullptr && entities_.calls.kept_ports().any(work.shard->key(), work.cell->id())) {
+    next = work.mailbox.find([](const Letter& one) { return one.progress.tick != 0; });
+    if (next == nullptr) next = work.mailbox.find(std::mem_fn(&Letter::is_from_entity));
+  }
+  if (next == nullptr || next == work.mailbox.front()) return false;
+  const auto is_other = [next](const Letter& one) { return &one != next; };
+  for (Letters held = work.mailbox.take_if(is_other); !held.empty();) work.mailbox.push(held.pop());
   entities_.table.schedule(work);
   return false;
 }

@@ -46,7 +46,8 @@ class WindDown {
   Time began_ = kNever, until_ = kNever, ended_ = kNever;
   Time oldest_work_ = kNever, reviewed_{};
   bool holds_ = false, canary_ = false;
-  bool has_successor_ = false;  // its node stays, so a new worker may come
+  bool callbacks_may_ask_ = false;  // for a port that it waits for
+  bool has_successor_ = false;      // its node stays, so a new worker may come
 };
 
 }  // namespace shardbus::runtime

@@ -114,9 +114,6 @@ void WorkerDirectory::configure(const TypeInfo& type) {
     add_missing(merged.methods, other.methods, &MethodOptions::name);
     add_missing(merged.lifecycle.redelivery, other.lifecycle.redelivery, &Redelivery::method);
     merged.view |= other.view;
-    const milliseconds usual = default_port_wait(context_.config.handoff_timeout);
-    if (other.port_wait.value_or(usual) > merged.port_wait.value_or(usual))
-      merged.port_wait = other.port_wait;
     merged.activation_hook |= other.activation_hook;
     merged.deactivation_hook |= other.deactivation_hook;
     std::string& hook = merged.lifecycle.on_dead_letter;

@@ -1,2 +1,2 @@
 shardbus_module(data SOURCES attempts.cpp interrupted_tells.cpp
-  calls.cpp memory_history.cpp)
+  calls.cpp kept_ports.cpp memory_history.cpp)

@@ -28,10 +28,13 @@ struct Call {
     uncommitted,
     committed,
   };
-  // Whether a stop keeps its entity active for the reply.
-  [[nodiscard]] bool port_is_awaited(Time now) const {
-    return ports != nullptr && ports->is_awaited() && now < port_until;
-  }
+  struct Port {
+    Time since = kNever;  // the end of the turn that kept it
+    Time until = kNever;  // the end of its host's `port_wait`; never without a declaration
+    // When a callback or background task asked, if one did. An older port may depend on this one.
+    Time nested_since{};
+    PortUse* use = nullptr;
+  };
 
   Stage stage = Stage::direct;
   bool is_tell = false;
@@ -39,12 +42,11 @@ struct Call {
   bool untracked = false;   // it is at a worker that does not report the end of a handler
   bool ran_before = false;  // only its reply belongs to the turn
   bool reply_stored = false;
-  bool on_record = false;    // the store may have its operation id
-  bool writes = false;       // its durable turn may have changed the entity
-  bool keeps_port = false;   // a durable entity answers after its turn, or is likely to
-  PortUse* ports = nullptr;  // of its method, in that case
-  Time port_until = kNever;  // the end of the type's `port_wait`
-  std::uint64_t shard = 0;   // see EntityShard::key
+  bool on_record = false;   // the store may have its operation id
+  bool writes = false;      // its durable turn may have changed the entity
+  bool keeps_port = false;  // a durable entity answers after its turn, or is likely to
+  Port port;                // in that case
+  std::uint64_t shard = 0;  // see EntityShard::key
   std::string entity;
   Caller caller;                // until it is answered
   std::vector<Caller> repeats;  // or the asks that share a coalesced read

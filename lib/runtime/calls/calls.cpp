@@ -177,6 +177,10 @@ void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
     answer(*call, reply);
     call->reply = {Errc::reply_evicted, kReplyNotStored};
   } else {
+    // The port may have been destroyed with its entity.
+    if (reply.error == Errc::no_reply && call->port.since != kNever &&
+        !kept_ports_.is_awaited(*call))
+      count_as_cut(*call);
     call->reply = OwnedReply::of(reply);
   }
   if (call->stage == Call::Stage::committed) release(call);
@@ -282,7 +286,7 @@ void Calls::on_answer_by_handler(const ReplyAddress& to) {
   const Asks::Ask* const ask =
       to.node == context_.self().value ? asks_.slots().find(to.slot) : nullptr;
   const Call* const call = ask == nullptr ? nullptr : ask->origin.call;
-  if (call != nullptr && call->ports != nullptr) call->ports->handlers_answer = true;
+  if (call != nullptr && call->port.use != nullptr) call->port.use->handlers_answer = true;
 }
 
 bool Calls::waits(const Caller& caller) const {
@@ -305,11 +309,12 @@ std::size_t Calls::awaiting(NodeKey worker) const {
   return callers;
 }
 
-bool Calls::awaits_kept_port(std::optional<NodeKey> worker) const {
+bool Calls::awaits_kept_port(std::optional<NodeKey> worker, Time nested_by) const {
   return asks_.slots().any([&](const Asks::Ask& ask) {
     const Call* const call = ask.origin.call;
-    return call != nullptr && call->port_is_awaited(context_.now) &&
-           (!worker || ask.target == *worker) && callers_of(*call) > 0;
+    return call != nullptr && call->keeps_port && context_.now < call->port.until &&
+           call->port.nested_since <= nested_by && (!worker || ask.target == *worker) &&
+           callers_of(*call) > 0;
   });
 }
 

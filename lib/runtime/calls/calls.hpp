@@ -63,8 +63,10 @@ class Calls {
   void on_answer_by_handler(const ReplyAddress& to);
   // --- these count only the callers that are still waiting ---
   [[nodiscard]] std::size_t awaiting(NodeKey worker) const;
-  // Of one worker, or of any host. See Call::port_is_awaited.
-  [[nodiscard]] bool awaits_kept_port(std::optional<NodeKey> worker = {}) const;
+  [[nodiscard]] std::size_t callers_of(const Call& call) const;
+  // Of one worker, or of any host. It leaves out those that callbacks asked for after `nested_by`.
+  [[nodiscard]] bool awaits_kept_port(std::optional<NodeKey> worker = {},
+                                      Time nested_by = kNever) const;
   // For asks that a deadline is about to fail. `fail_assigned` does this for the calls of a shard.
   void count_as_cut(const Call& call) { asks_cut_ += callers_of(call); }
   void count_as_cut(const Caller& caller) { asks_cut_ += waits(caller) ? 1 : 0; }
@@ -76,7 +78,6 @@ class Calls {
 
  private:
   [[nodiscard]] bool waits(const Caller& caller) const;
-  [[nodiscard]] std::size_t callers_of(const Call& call) const;
   void repeat(const Request& request, std::string_view operation, CallHistory::Earlier first);
   bool open_slot(const CallPtr& call);
   void close_slot(Call& call);
@@ -88,7 +89,7 @@ class Calls {
   AskTable& asks_;
   Attempts attempts_;
   InterruptedTells interrupted_{context_};
-  KeptPorts kept_ports_;
+  KeptPorts kept_ports_{context_, *this};
   std::uint64_t asks_cut_ = 0;
 };
 

@@ -1,62 +1,49 @@
-// The reply ports that durable entities have kept beyond their turns, and how long each is awaited.
+// Decides how long a durable entity stays active for the reply ports that it has kept.
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <tuple>
 
 #include "runtime/calls/call.hpp"
+#include "runtime/shared/context.hpp"
 
 namespace shardbus::runtime {
 
-// A call is listed only while it has its slot, so the limit of open asks bounds this too.
+class Calls;
+
+// Until when a stopping node or worker waits for the ports of types without and with a `port_wait`.
+struct PortLimits {
+  Time undeclared = kNever, declared = kNever;
+};
+
+// It owns no call, and lists one only while that has its slot, so the limit of open asks bounds it.
+// A port counts only while a caller waits for it.
 class KeptPorts {
  public:
-  struct Held {
-    std::string_view entity;  // valid until the next change
-    std::uint64_t slot = 0;
-    Time since;
-  };
+  KeptPorts(const DataContext& context, const Calls& calls) : context_(context), calls_(calls) {}
 
-  void add(const Call& call, Time now, Duration wait) {
-    ports_[{call.shard, call.entity, call.slot}] = {call.ports, now, now + wait};
-  }
+  void add(const CallPtr& call) { ports_[key_of(*call)] = call; }
   void remove(const Call& call) {
-    if (call.ports != nullptr) ports_.erase({call.shard, call.entity, call.slot});
+    if (call.port.since != kNever) ports_.erase(key_of(call));
   }
-  void clear() { ports_.clear(); }
+  void stop_node_by(PortLimits limits) { node_ = limits; }
 
-  // Whether a move has to wait for one of this entity.
-  [[nodiscard]] bool any_awaited(std::uint64_t shard, std::string_view entity, Time now) const {
-    return !ports_.empty() &&
-           std::any_of(ports_.lower_bound(Key(shard, entity, 0)),
-                       ports_.upper_bound(Key(shard, entity, UINT64_MAX)),
-                       [now](const auto& one) { return one.second.is_awaited(now); });
-  }
-  // Among the entities whose ids `is_active` accepts.
-  [[nodiscard]] std::optional<Held> oldest_awaited(std::uint64_t shard, Time now,
-                                                   auto is_active) const {
-    std::optional<Held> oldest;
-    const auto end = ports_.lower_bound(Key(shard + 1, "", 0));
-    for (auto at = ports_.lower_bound(Key(shard, "", 0)); at != end; ++at) {
-      const auto& [key, port] = *at;
-      if (port.is_awaited(now) && (!oldest || port.since < oldest->since) &&
-          is_active(std::get<1>(key)))
-        oldest = {std::get<1>(key), std::get<2>(key), port.since};
-    }
-    return oldest;
-  }
+  [[nodiscard]] bool any(std::uint64_t shard, std::string_view entity) const;
+  // Whether the entity has to put off its deactivation. `host` has the limits of its worker.
+  [[nodiscard]] bool keep_active(std::uint64_t shard, std::string_view entity,
+                                 PortLimits host) const;
+  // Those that a move of the shard waits for. They are valid until the next reply.
+  [[nodiscard]] std::vector<const Call*> awaited_in(std::uint64_t shard) const;
+  [[nodiscard]] bool is_awaited(const Call& call, PortLimits host = {}) const;
 
  private:
-  using Key = std::tuple<std::uint64_t, std::string, std::uint64_t>;  // shard, entity and slot
-  struct Port {
-    [[nodiscard]] bool is_awaited(Time now) const { return now < until && use->is_awaited(); }
+  using Key = std::tuple<std::uint64_t, std::string, std::uint64_t>;
+  static Key key_of(const Call& call) { return {call.shard, call.entity, call.slot}; }
 
-    const PortUse* use = nullptr;
-    Time since, until;
-  };
-
-  std::map<Key, Port> ports_;
+  const DataContext& context_;
+  const Calls& calls_;
+  std::map<Key, std::weak_ptr<Call>> ports_;
+  PortLimits node_;
 };
 
 }  // namespace shardbus::runtime

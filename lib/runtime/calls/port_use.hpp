@@ -1,15 +1,13 @@
-// What a node knows about the reply ports that one method of a durable type keeps.
+// What a node has seen of the reply ports that one method of a durable type keeps.
 #pragma once
 
 namespace shardbus::runtime {
 
 struct PortUse {
-  bool kept = false;             // and the type has not declared that nothing should wait for them
-  bool hook_may_answer = false;  // it has a deactivation hook, no declaration and no callbacks
-  bool handlers_answer = false;  // so the entity holds them where its hook can reach them
-
-  // Whether moves and stops wait for them. In doubt they do, because that loses only time.
-  [[nodiscard]] bool is_awaited() const { return kept && !(hook_may_answer && handlers_answer); }
+  bool kept = false;  // by a host whose stop waits for them
+  bool hook_may_answer =
+      false;  // the type has a deactivation hook, and no callback has sent anything
+  bool handlers_answer = false;  // and none runs during a move, so it would wait in vain
 };
 
 }  // namespace shardbus::runtime

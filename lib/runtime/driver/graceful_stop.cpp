@@ -61,7 +61,9 @@ bool only_hooks_can_answer(DataParts& parts) {
   };
   const auto is_left = [&parts](const Asks::Ask& ask) {
     const Call* const call = ask.origin.call;
-    return call != nullptr && call->keeps_port && !call->port_is_awaited(parts.context.now);
+    return call != nullptr && call->keeps_port &&
+           parts.context.now >=
+               std::min(call->port.until, parts.entities.deadlines.patient_until());
   };
   for (const std::uint64_t slot : asks.find_all(is_left)) {
     const Call& call = *asks.at(slot).origin.call;
@@ -87,10 +89,10 @@ bool wind_down(DataParts& parts, Time began, Time deadline) {
   const Time now = parts.context.now;
   const Duration timeout = parts.context.config.handoff_timeout;
   const Time until = began + (deadline == kNever ? timeout : (deadline - began) / 2);
+  parts.entities.calls.kept_ports().stop_node_by({until, parts.entities.deadlines.patient_until()});
   const bool pointless = parts.standing.leaving || parts.links.members().empty();
   if (!parts.wind_down.step(pointless ? now : until)) return false;
   if (now - parts.wind_down.ended() >= timeout) parts.wind_down.stop_holding();
-  if (now >= until) parts.entities.calls.kept_ports().clear();
   return true;
 }
 

@@ -65,20 +65,16 @@ std::optional<OwnedReply> refuse_if_full(const QueueGate& gate, Record& queue, T
   changes.state.reset();
 }
 
-void note_kept_port(Letter& letter, Call& call, const DataContext& context, KeptPorts& kept) {
+void note_kept_port(const Turn& turn, Letter& letter, Call& call, Time now) {
   EntityKind& kind = *letter.kind;
-  const std::optional<Duration> declared = kind.behaviour.port_wait;
+  const std::optional<Duration> declared = turn.shard->backend->port_wait(*turn.shard, *turn.cell);
   const bool has_hook = kind.local != nullptr ? kind.behaviour.hooks : kind.worker_hooks;
   PortUse& use = letter.method().ports;
-  use.kept = declared != Duration::zero();
-  use.hook_may_answer = has_hook && !declared && !kind.methods.sends_between_turns;
+  use.kept |= declared != Duration::zero();
+  use.hook_may_answer = has_hook && !kind.methods.sends_between_turns;
   kind.methods.keep_ports |= use.kept;
   call.keeps_port = true;
-  call.ports = &use;
-  if (declared) call.port_until = context.now + *declared;
-  if (use.kept)
-    kept.add(call, context.now,
-             declared.value_or(default_port_wait(context.config.handoff_timeout)));
+  call.port = {now, declared ? now + *declared : kNever, call.port.nested_since, &use};
 }
 
 // Turns the reported view into JSON.
@@ -424,8 +420,10 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
     call->writes = (record.write != Record::kNoWrite || !call->operation.empty()) &&
                    turn.access != MethodAccess::read_only && !has_refusal(*call);
     if (!call->reply) call->reserved.reset();  // its port was kept
-    if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr)
-      note_kept_port(letter, *call, context_, parts_.calls.kept_ports());
+    if (call->slot != 0 && !call->from_outbox && context_.config.test == nullptr) {
+      note_kept_port(turn, letter, *call, context_.now);
+      parts_.calls.kept_ports().add(call);
+    }
     // A worker leaves late calls out of a batch.
     const bool late = !call->from_outbox && letter.expired(context_.recent());
     if (late && call->reply && call->reply->code == Errc::expired) Calls::forget_operation(*call);

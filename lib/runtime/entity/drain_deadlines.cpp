@@ -32,8 +32,8 @@ std::string still_running(const Turn& turn) {
          "; try again when it has ended, or restart its host";
 }
 
-std::string still_owes(const EntityShard& shard, const KeptPorts::Held& port) {
-  return entity_name(shard, *shard.cells.find(port.entity)) +
+std::string still_owes(const EntityShard& shard, const Call& call) {
+  return entity_name(shard, *shard.cells.find(call.entity)) +
          " has not answered a kept reply port yet; try again when it has, or lower its port_wait";
 }
 
@@ -83,11 +83,13 @@ Time DrainDeadlines::due(const EntityShard& shard) const {
 
 // Such a port counts as a running handler. Other ports hold up a move only briefly, because nothing
 // may be about to answer them.
-std::optional<KeptPorts::Held> DrainDeadlines::declared_port(const EntityShard& shard) const {
-  if (!shard.kind.behaviour.port_wait) return std::nullopt;
-  return ports_.oldest_awaited(shard.key(), context_.now, [&shard](std::string_view entity) {
-    return shard.cells.find(entity) != nullptr;
-  });
+const Call* DrainDeadlines::oldest_declared_port(const EntityShard& shard) const {
+  const Call* oldest = nullptr;
+  for (const Call* const call : ports_.awaited_in(shard.key())) {
+    if (call->port.until == kNever || shard.cells.find(call->entity) == nullptr) continue;
+    if (oldest == nullptr || call->port.since < oldest->port.since) oldest = call;
+  }
+  return oldest;
 }
 
 // Under a steady load of slow handlers there is always one, so each new one doubles the limit.
@@ -102,8 +104,8 @@ std::string DrainDeadlines::why_put_off(EntityShard& shard) const {
     return true;
   };
   if (turn != nullptr && blames(turn->since, turn->number)) return still_running(*turn);
-  const auto port = declared_port(shard);
-  return port && blames(port->since, port->slot) ? still_owes(shard, *port) : "";
+  const Call* const call = oldest_declared_port(shard);
+  return call != nullptr && blames(call->port.since, call->slot) ? still_owes(shard, *call) : "";
 }
 
 bool DrainDeadlines::is_patient_stop(const EntityShard& shard) const {
@@ -179,7 +181,8 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   if (now < due(shard)) return false;
   const Duration timeout = context_.config.handoff_timeout;
   if (forced_from_ == kNever && !shard.backend->host_leaves(shard) && can_go_back(shard)) {
-    if (const auto port = declared_port(shard)) progress.put_off = still_owes(shard, *port);
+    if (const Call* const call = oldest_declared_port(shard))
+      progress.put_off = still_owes(shard, *call);
   }
   // The time for hooks and saving begins when the last handler has ended.
   if (progress.handler_seen > progress.advanced && oldest_handler(shard) == nullptr) {

@@ -39,7 +39,7 @@ class DrainDeadlines {
   [[nodiscard]] std::string why_put_off(EntityShard& shard) const;
 
  private:
-  [[nodiscard]] std::optional<KeptPorts::Held> declared_port(const EntityShard& shard) const;
+  [[nodiscard]] const Call* oldest_declared_port(const EntityShard& shard) const;
   [[nodiscard]] bool spares_handlers(EntityShard& shard) const;
   [[nodiscard]] bool may_abandon(EntityShard& shard) const;
   [[nodiscard]] bool only_awaits_asks(const EntityShard& shard) const;

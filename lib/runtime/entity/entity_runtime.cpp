@@ -28,7 +28,8 @@ bool EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
 void EntityRuntime::request_save(EntityShard& shard, const Cell& cell) {
   if (shard.kind.durable == nullptr) return;
   shard.kind.methods.sends_between_turns = true;
-  if (shard.draining() && !calls.kept_ports().any_awaited(shard.key(), cell.id(), context.now))
+  if (shard.draining() &&
+      !calls.kept_ports().keep_active(shard.key(), cell.id(), shard.backend->port_limits(cell)))
     return;  // its deactivation saves it
   admission.post(shard, {{}, cell.id(), kSaveMethod, {}}, 0);
 }

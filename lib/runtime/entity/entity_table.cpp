@@ -23,9 +23,18 @@ void Letter::look_up_method() {
   progress.method = &kind->methods.of(message().method);
 }
 
+std::optional<Duration> Backend::port_wait(const EntityShard& shard, const Cell& /*cell*/) {
+  return shard.kind.behaviour.port_wait;
+}
+
+bool Letter::is_from_entity() const {
+  return traits.outbox ? !wire::parse_headers(message().headers).from.empty()
+                       : (message().flags & wire::kFlagFromEntity) != 0;
+}
+
 bool Letter::may_keep_port() const {
   return kind->methods.keep_ports && kept.asker() != kNoNode && !traits.outbox &&
-         kind->methods.of(message().method).ports.is_awaited();
+         kind->methods.of(message().method).ports.kept;
 }
 
 bool Letter::is_durable_tell() const {

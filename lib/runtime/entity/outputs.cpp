@@ -42,7 +42,8 @@ void Outputs::end(ShardOutput& shard, core::Barrier barrier, Errc code, std::str
 void Outputs::fail_unsaved(const std::vector<Changes::Reply>& replies) {
   for (const Changes::Reply& one : replies)
     calls_.answer(one.to, {Errc::unknown_outcome,
-                           "the entity stopped before it was saved; raise its type's port_wait",
+                           "the entity stopped before it was saved; raise its type's port_wait, or "
+                           "the deadline of the stop",
                            {}});
 }
 

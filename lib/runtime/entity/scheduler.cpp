@@ -225,11 +225,14 @@ bool Scheduler::advance_once(Work& work) {
 [[gnu::cold]] bool Scheduler::stays_for_ports(Work& work) {
   constexpr Duration kReviewAfter = milliseconds(50);
   EntityShard& shard = *work.shard;
-  if (work.state.stop_reason(shard.draining()) != StopReason::moved ||
-      (shard.local() && shard.gate->is_closed()) ||
-      !calls_.kept_ports().any_awaited(shard.key(), work.cell->id(), context_.now) ||
-      shard.backend->host_hurries(*work.cell))
+  const KeptPorts& ports = calls_.kept_ports();
+  const bool moves = work.state.stop_reason(shard.draining()) == StopReason::moved;
+  if ((!moves && work.state.stop() != EntityState::Stop::when_idle) ||
+      (shard.local() && shard.gate->is_closed()) || !ports.any(shard.key(), work.cell->id()))
     return false;
+  PortLimits limits = shard.backend->port_limits(*work.cell);
+  if (!moves) limits.undeclared = {};  // only a declaration overrides the limits of passivation
+  if (!ports.keep_active(shard.key(), work.cell->id(), limits)) return false;
   if (shard.draining()) shard.progress.handler_seen = context_.now;  // the hooks keep their time
   work.hints.answers_ports = true;
   table_.sweep_by(context_.now + kReviewAfter);
@@ -408,7 +411,7 @@ bool Scheduler::begin(Work& work, Letter& letter) {
   letter.progress.operation_slot = letter.call->slot;
   letter.call->budget = budget;
   letter.call->keeps_port = request.durable && letter.may_keep_port();
-  if (letter.call->keeps_port) letter.call->ports = &letter.method().ports;
+  if (request.durable && letter.is_background_ask()) letter.call->port.nested_since = letter.queued;
   if (letter.call->is_tell && letter.is_durable_tell())
     letter.call->tell = std::make_unique<store::OutboxMessage>(letter.copy());
   if (bytes > 0)

@@ -6,6 +6,8 @@
 namespace shardbus::runtime {
 namespace {
 
+constexpr std::size_t kPerEntity = 64;  // so that the drain ends soon after the work that delays it
+
 const Turn* long_turn_of(const Work* work, Time long_ago) {
   if (work == nullptr || work->turns.empty()) return nullptr;
   const Turn& turn = *work->turns.front();
@@ -55,7 +57,6 @@ void LongHandlers::add(const EntityShard& shard, Time long_ago) {
 
 void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers& handlers,
                      Time long_ago) {
-  constexpr std::size_t kPerEntity = 64;  // so that the drain ends soon after the long handler
   const auto admit = [&table](Work& work, Letter& letter) {
     letter.progress.admitted = true;
     EntityTable::note(work, letter);
@@ -78,6 +79,35 @@ void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers&
       admit(*work, letter);
     }
   }
+}
+
+bool serve_callbacks(EntityTable& table, EntityShard& shard, const KeptPorts& ports) {
+  // The ports of such asks do not count, or a steady stream of them would never end.
+  const auto precedes = [&](const Call* call) {
+    return call->port.nested_since <= shard.draining_since;
+  };
+  if (std::ranges::none_of(ports.awaited_in(shard.key()), precedes)) return false;
+  for (const Cell::Owner& cell : shard.cells) {
+    Work* const work = cell->work;
+    if (work == nullptr || !work->turns.empty()) continue;
+    const bool has_port = ports.any(shard.key(), cell->id());
+    const Letter* needed = nullptr;
+    std::size_t left = kPerEntity;
+    for (const Letter& one : work->mailbox) {
+      if (!one.is_background_ask() && (!has_port || one.traits.chained || !one.is_from_entity()))
+        continue;
+      needed = &one;
+      if (--left == 0) break;
+    }
+    if (needed == nullptr) continue;
+    for (Letter* at = work->mailbox.front(); at != needed->next; at = at->next) {
+      if (!at->is_from_entity()) continue;
+      at->progress.admitted = true;
+      EntityTable::note(*work, *at);
+    }
+    table.schedule(*work);
+  }
+  return true;
 }
 
 void note_needed(EntityShard& shard, const Letter& ask) {

@@ -31,4 +31,8 @@ void note_needed(EntityShard& shard, const Letter& ask);
 // at a time. Probing for each would slow the very backlog that the handler waits behind.
 void serve_needed(EntityTable& table, EntityShard& shard);
 
+// Returns whether the drain waits for a kept port, and then runs what its reply may need: the asks
+// of callbacks, and the tells of entities to its holder. Earlier messages from entities go too.
+bool serve_callbacks(EntityTable& table, EntityShard& shard, const KeptPorts& ports);
+
 }  // namespace shardbus::runtime

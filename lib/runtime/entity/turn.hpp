@@ -12,6 +12,7 @@
 #include "core/scheduler/fair_queue.hpp"
 #include "core/shard/mailbox.hpp"
 #include "runtime/calls/call.hpp"
+#include "runtime/calls/kept_ports.hpp"
 #include "runtime/entity/cell.hpp"
 #include "runtime/entity/handler_scope.hpp"
 #include "runtime/entity/kept_message.hpp"
@@ -71,6 +72,13 @@ struct Letter {
   // 0 unless it came from a client's session.
   [[nodiscard]] std::uint32_t client() const { return wire::client_tag(message().flags); }
   [[nodiscard]] bool may_keep_port() const;
+  // Directly or through its outbox. Such messages have no order with those of clients.
+  [[nodiscard]] bool is_from_entity() const;
+  // Whether a callback or background task of an entity has asked, rather than a handler.
+  [[nodiscard]] bool is_background_ask() const {
+    return (message().flags & wire::kFlagFromEntity) != 0 && kept.asker() != kNoNode &&
+           !traits.chained && !traits.outbox;
+  }
   [[nodiscard]] bool is_save_request() const { return message().method == kSaveMethod; }
   MethodLoad& method() {
     if (progress.method == nullptr) look_up_method();
@@ -240,8 +248,9 @@ class Backend {
   virtual bool awaits_its_worker(const EntityShard& /*shard*/) { return false; }
   // Whether its host is stopping, and will end the handlers at its own deadline.
   virtual bool host_leaves(const EntityShard& /*shard*/) { return false; }
-  // Whether the host of this active entity is stopping, and needs its remaining time for the hooks.
-  virtual bool host_hurries(const Cell& /*cell*/) { return false; }
+  // What the host of this active entity has declared, and how long its stop can wait for ports.
+  virtual std::optional<Duration> port_wait(const EntityShard& shard, const Cell& cell);
+  virtual PortLimits port_limits(const Cell& /*cell*/) { return {}; }
   // Whether a host may yet read and start open turns, or messages that were sent until then. It is
   // asked to confirm that it has read them.
   virtual bool may_start_unread(const EntityShard& /*shard*/, Time /*sent_until*/) { return false; }

@@ -165,6 +165,8 @@ void Regions::serve_slow_drains() {
         shard->mode == EntityShard::Mode::moving || shard->mode == EntityShard::Mode::rehosting;
     shard->progress.waiting = false;
     if (!owned) continue;
+    if (serve_callbacks(entities_.table, *shard, entities_.calls.kept_ports()))
+      release_to_drain(shards_.types()[shard->kind.info->index], shard->id);
     LongHandlers own;
     own.add(*shard, long_ago);
     const bool patient = deadlines.is_patient_stop(*shard);

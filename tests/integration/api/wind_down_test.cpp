@@ -28,12 +28,14 @@ struct MoveToB {
 
 struct Keep {};
 struct Clean {};
+struct Refuse {};
 struct Price {};
 struct Book {};
 
 struct Room {
   static constexpr auto kDefinition =
-      define("room", method<Keep, int>("keep"), method<Clean, int>("clean"));
+      define("room", method<Keep, int>("keep"), method<Clean, int>("clean"),
+             method<Refuse, int>("refuse"));
 
   explicit Room(Desk* shared) : desk(shared) {}
   Task<> handle(const Keep& /*message*/, Context& context, const ReplyPort<int>& port) const {
@@ -41,6 +43,7 @@ struct Room {
     while (!desk->open) co_await context.sleep(1ms);
   }
   int handle(const Clean& /*message*/) { return ++state; }
+  static int handle(const Refuse& /*message*/) { throw Rejected("declined"); }
 
   Desk* desk;
   int state = 0;
@@ -49,7 +52,7 @@ struct Room {
 struct Canary : Room {
   static constexpr auto kDefinition =
       define("room", method<Keep, int>("keep"), method<Clean, int>("clean"),
-             method<Price, int>("price"), method<Book, int>("book"));
+             method<Refuse, int>("refuse"), method<Price, int>("price"), method<Book, int>("book"));
 
   using Room::handle;
   using Room::Room;
@@ -148,6 +151,19 @@ TEST_P(WindDown, AMoveSparesAPortForTheDeclaredTime) {
       eventually([&a] { return a.entity("$node", "").ask<void>("order", MoveToB{}).has_value(); }));
   ASSERT_TRUE(eventually([this] { return desk_.move_refused.load(); }));
   port.answer(7).check();
+  EXPECT_EQ(reply.get().value(), 7);
+}
+
+TEST_P(WindDown, ALateReplyDoesNotFailWithARejectionThatWasQueued) {
+  const Node a = start<Room>("a", 1);
+  auto reply = ask<Keep>(a);
+  const ReplyPort<int> port = desk_.port.get_future().get();
+  const auto settle = [&a] { a.entity<Room>("other").ask(Clean{}, 60s).value(); };
+  lobby(a).tell(Refuse{}).check();
+  settle();
+  port.answer(7).check();
+  settle();
+  desk_.open = true;
   EXPECT_EQ(reply.get().value(), 7);
 }
 
