@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+import time
 
 import pytest
 import shardbus
@@ -35,13 +36,29 @@ class Till:
             self.paid.set()
 
     async def refuse(self, changes: bool = False):
+        if changes:
+            self.state.append(4)
         self.paid.set()
         self.reported.set()
         await asyncio.wait([self.task])
         self.ctx.entity("till", "ledger").tell("add", 3)
         if changes:
-            self.state.append(4)
+            self.state.pop()
         raise shardbus.Rejected("declined")
+
+    async def report(self, count: int):
+        def send():
+            for number in range(count):
+                ledger.tell("add", number)
+                time.sleep(0.002)
+
+        self.state, ledger = list(range(50_000)), self.ctx.entity("till", "ledger")
+        self.task = asyncio.create_task(asyncio.to_thread(send))
+
+    async def refuse_until_reported(self):
+        await asyncio.sleep(0.005)
+        if not self.task.done():
+            raise shardbus.Rejected("declined")
 
     async def add(self, number: int):
         self.state.append(number)
@@ -99,6 +116,16 @@ def test_but_not_if_the_task_may_have_seen_a_change_that_is_undone(bus):
         till.ask("refuse", True, timeout=PATIENCE)
     assert isinstance(payment.exception(), shardbus.HandlerFailed)
     assert till.ask("get", timeout=PATIENCE) == []
+
+
+def test_rejections_keep_the_order_of_its_tells(bus):
+    till, ledger = bus.entity("till", "one"), bus.entity("till", "ledger")
+    till.ask("report", 200, timeout=PATIENCE)
+    while isinstance(till.ask_future("refuse_until_reported", timeout=PATIENCE).exception(),
+                     shardbus.Rejected):
+        pass
+    wait_until(lambda: len(ledger.ask("get", timeout=PATIENCE)) == 200, "all have arrived")
+    assert ledger.ask("get", timeout=PATIENCE) == list(range(200))
 
 
 def test_the_save_before_a_late_reply_cannot_overlap_the_next_callback(bus):

@@ -72,8 +72,9 @@ class Changes:
 class OlderOutput:
     """The part of a turn's changes that the tasks and callbacks of earlier turns have added."""
 
-    __slots__ = ("tells", "answers")
+    __slots__ = ("place", "tells", "answers")
 
-    def __init__(self) -> None:
+    def __init__(self, place: int) -> None:
+        self.place = place  # how many earlier tells are waiting for a save
         self.tells: list[Call] = []
         self.answers: dict[Port, tuple[int, bytes]] = {}

@@ -138,11 +138,16 @@ class DurableContext(Context):
         work = getattr(scope, "work", None)
         return bool(scope and work and work.abandoned and scope.context is self)
 
-    def _is_older_work(self) -> bool:
-        """True in a task or callback of a turn that has ended."""
+    def _is_independent(self) -> bool:
+        """True in the work of a turn that has ended, if it sees no change by the current one."""
         scope = SCOPE.get()
-        return bool(scope and scope.context is self and scope not in self._open
-                    and not isinstance(scope, _EntityCaller))
+        if (not scope or scope in self._open or scope.context is not self
+                or isinstance(scope, _EntityCaller)):
+            return False
+        self._has_output = True  # so that the turn takes the lock before it saves
+        with self._emitting:
+            return all(turn.sealed or not turn.writes or turn.has_changed_nothing()
+                       for turn in [*self._open])
 
     def _turn_for(self, action: str, writes: bool) -> DurableTurn:
         self._refuse_in_apply(action)
@@ -172,12 +177,13 @@ class DurableContext(Context):
             raise TooLarge(f"payload of {len(call.payload)} bytes, limit {limit}")
         if self._discarded or self._is_abandoned():
             return False
+        independent = self._is_independent()
         with self._lock:
             turn = self._turn()
             # No save follows an object's last turn, so that takes tells until its report.
             if turn is not None and (not turn.sealed or turn.is_last):
                 turn.changes.add_tell(call)
-                if self._is_older_work():
+                if independent:
                     turn.older_output().tells.append(call)
                 return True
         return self._hold_late_tell(call)
@@ -299,19 +305,19 @@ class DurableContext(Context):
                 super()._send_effect(envelope)
 
     def _answer(self, address: Any, answer: Answer) -> None:
-        port = (address[0], address[1])
+        port, reveals_state = (address[0], address[1]), answer[0] in (0, Rejected.code)
+        independent = reveals_state and self._is_independent()
         with self._lock:
             turn = self._turn()
             if turn is None or port not in turn.answers:
                 turn = next((other for other in [*self._open] if port in other.answers), turn)
             unsaved = turn is None or (turn.sealed and turn.writes)
-            reveals_state = answer[0] in (0, Rejected.code)
             undone = self._rolled_back or self._is_abandoned()
             if unsaved and reveals_state and not (undone or self._discarded):
                 self._answer_after_save(port, answer)
             elif turn is not None:
                 turn.hold_answer(port, answer)
-                if port not in turn.answers and self._is_older_work():
+                if port not in turn.answers and independent:
                     turn.older_output().answers[port] = answer
             else:
                 if undone and reveals_state:
@@ -331,9 +337,11 @@ class DurableContext(Context):
     def _save_later(self, output: OlderOutput) -> None:
         """The turn that was to commit it has been refused, but has left the entity as it was."""
         if output.tells:
-            self._late_tells = self._late_tells or Changes()
+            late = self._late_tells = self._late_tells or Changes()
+            late.tells, newer = late.tells[:output.place], late.tells[output.place:]
             for call in output.tells:
-                self._late_tells.add_tell(call)
+                late.add_tell(call)
+            late.tells = [*late.tells, *newer]
         self._late += output.answers.items()
         self._request_save()
 

@@ -78,8 +78,22 @@ class DurableTurn(Turn):
         return self.work
 
     def older_output(self) -> OlderOutput:
-        self._older = self._older or OlderOutput()
+        late = self.context._late_tells
+        self._older = self._older or OlderOutput(len(late.tells) if late else 0)
         return self._older
+
+    def has_changed_nothing(self) -> bool:
+        """So far. False if in doubt."""
+        context, kind = self.context, self.subject.kind
+        # Comparing a Map would disturb the record of what the handler has touched.
+        if kind.state.has_maps or kind.state.save_may_wait(self.subject.entity):
+            return False
+        if kind.has_events:
+            return not self.changes.events and context._baseline.is_intact()
+        return context._journal.matches_store() or self._is_as_found()
+
+    def _is_as_found(self) -> bool:
+        return self._found is not None and self._found == self.context._baseline.image()
 
     def admit(self) -> bool:
         context = self.context
@@ -243,7 +257,7 @@ class DurableTurn(Turn):
             return False
         if context._baseline.is_intact() if kind.has_events else context._journal.matches_store():
             return True
-        if self._found and context._journal.has_saved and self._found == context._baseline.image():
+        if context._journal.has_saved and self._is_as_found():
             context._baseline.known = None  # the change is a callback's, and has yet to be saved
             return True
         if kind.has_events and (place := context._baseline.change_since(context._baseline.known)):
