@@ -191,11 +191,15 @@ def test_a_stop_waits_for_a_timer_whose_port_the_hook_would_drop(office, nodes):
     assert ask.result() == 1
 
 
-def test_a_port_that_the_hook_drops_counts_as_cut(office):
+@pytest.mark.parametrize("how", ["broker", "worker"])
+def test_a_port_that_the_hook_drops_counts_as_cut(office, how):
     office.bring_up(0)
     ask = office.keep_port("sleep", NEVER)
-    office["a"].daemon.terminate()
-    assert office["a"].wait_ended(PATIENCE) == 6
+    if how == "worker":
+        assert office.hosts[0].stop(NEVER).unanswered_asks == 1
+    else:
+        office["a"].daemon.terminate()
+        assert office["a"].wait_ended(PATIENCE) == 6
     assert isinstance(ask.exception(), shardbus.NoReply)
 
 
@@ -231,6 +235,33 @@ def test_callbacks_may_tell_their_entity_to_answer_while_calls_keep_coming(offic
 
 
 @EVERY_WAY
+def test_the_tells_of_one_entity_let_in_no_asks_of_others(office, how):
+    @shardbus.define("visitor", shards=1)
+    class Visitor:
+        state: int
+
+        def __init__(self, ctx):
+            self.desk = ctx.entity("desk", office.name)
+
+        async def knock(self):
+            self.desk.tell("count")
+
+        async def visit(self):
+            return await self.desk.ask_async("tell_self", timeout=PATIENCE)
+
+    def call(number):
+        office["b"].client.entity("visitor", "noisy").tell("knock")
+        return office["b"].client.entity("visitor", str(number)).ask_future("visit", None, PATIENCE)
+
+    office.bring_up(None)
+    office.worker(office["b"], [Visitor])
+    office.wait(types=["visitor"])
+    asks = calls_during(call(0).result, call)
+    asks += calls_during(lambda: office.disturb(how), call)
+    assert {ask.result() for ask in asks} == {1}
+
+
+@EVERY_WAY
 def test_a_reply_may_depend_on_the_kept_port_of_a_neighbour(office, how):
     office.bring_up(NEVER)
     shard = office.where("desk", office.name)["shard"]
@@ -251,6 +282,7 @@ def test_passivation_waits_for_a_declared_port(office, options):
     assert office.desk.ask("count", timeout=PATIENCE) == 2
     office.ports.get().send(7)
     assert ask.result(PATIENCE) == 7
+    assert office.desk.ask("sleep", 1, timeout=PATIENCE) == 1  # its timers go on meanwhile
 
 
 @FULL

@@ -11,10 +11,11 @@ void StoppingWorkers::on_stop(Worker& worker, const wire::WorkerStop& stop, bool
   if (std::exchange(worker.stops, true)) return;
   worker.out_of_time = kNever;
   worker.departed.clear();
-  worker.failed_ports = 0;
   const Duration declared = context_.config.test == nullptr && stop.time ? *stop.time : Duration{};
   worker.winds_down_until = context_.now + declared / 2;
   worker.replies_until = context_.now + declared - DrainDeadlines::reserve_of(declared);
+  entities_.calls.kept_ports().begin_count(worker.key(),
+                                           {worker.winds_down_until, worker.replies_until});
   for (EntityShard* const shard : entities_.table.shards()) {
     // It has taken over whatever its predecessors reported.
     if (worker.offers.contains(shard->kind.info->index)) shard->reported = {};

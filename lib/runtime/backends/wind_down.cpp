@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "runtime/entity/slow_drain.hpp"
 #include "wire/headers.hpp"
 
 namespace shardbus::runtime {
@@ -72,7 +73,6 @@ void WindDown::stop_holding() {
 }
 
 bool WindDown::is_awaited_here(const Letter& letter) const {
-  if (letter.is_background_ask()) return callbacks_may_ask_;
   const auto runs = [this](const wire::ChainLink& link) {
     const TypeInfo* const type = catalog_.find(link.type);
     const std::optional<ShardId> id = type == nullptr ? std::nullopt : type->find_shard(link.id);
@@ -94,7 +94,9 @@ bool WindDown::adds_port(const Work& work, const Letter& letter) const {
   if (!letter.may_keep_port()) return false;
   if (letter.queued <= began_ && !catalog_.hosted_elsewhere(letter.kind->info->name)) return false;
   const auto is_other = [](const Letter& one) {
-    return !one.may_keep_port() && !one.is_save_request();
+    const bool can_pass = one.is_save_request() || one.progress.tick != 0 ||
+                          (!one.traits.chained && one.is_from_entity());
+    return !one.may_keep_port() && !can_pass;
   };
   return letter.kind->behaviour.port_wait || ended_ != kNever ||
          context_.now - began_ >= until_ - context_.now || work.mailbox.find(is_other) == nullptr;
@@ -129,24 +131,22 @@ bool WindDown::takes(const Work& work, Letter& letter) const {
   const bool ends_soon =
       oldest_work_ > began_ && oldest_work_ > context_.now - 2 * entities_.deadlines.long_handler();
   const bool may_yield = !would_be_cut && (ended_ == kNever ? !ends_soon : has_successor_);
-  // An entity's tell cannot pass this message if the same entity may have sent both.
-  const bool blocks_tells = !would_be_cut && ended_ == kNever && letter.is_from_entity() &&
-                            entities_.calls.kept_ports().any(work.shard->key(), work.cell->id());
   return work.mailbox.find([&](const Letter& one) {
-    if (blocks_tells && !one.traits.chained && !one.is_background_ask() && one.is_from_entity())
-      return true;
     return is_awaited_here(one) || (may_yield && is_overdue(one));
   }) != nullptr;
 }
 
 // The reply through a kept port leaves only after a save, which has no place in any sender's order.
-// It may also need a timer or a callback's tell, which can pass the calls of clients.
+// It may also need a timer, or a message from an entity.
 bool WindDown::admits_while_holding(Work& work, Letter& letter) {
   if (takes(work, letter)) return true;
   const Letter* next = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
-  if (next == nullptr && entities_.calls.kept_ports().any(work.shard->key(), work.cell->id())) {
+  const KeptPorts& ports = entities_.calls.kept_ports();
+  if (next == nullptr && ports.any(work.shard->key(), work.cell->id()))
     next = work.mailbox.find([](const Letter& one) { return one.progress.tick != 0; });
-    if (next == nullptr) next = work.mailbox.find(std::mem_fn(&Letter::is_from_entity));
+  if (next == nullptr && letter.may_keep_port()) {
+    next = next_for_ports(work, ports, callbacks_may_ask_);
+    if (next == &letter) return true;
   }
   if (next == nullptr || next == work.mailbox.front()) return false;
   const auto is_other = [next](const Letter& one) { return &one != next; };

@@ -100,7 +100,6 @@ struct Worker {
   std::uint64_t calls = 0;     // tells and asks that it has sent
   std::map<std::uint64_t, bool> suspect_turns;  // true for a prime suspect
   std::vector<std::unique_ptr<Host>> pools;     // at least one
-  std::size_t failed_ports = 0;                 // of durable entities, since its stop began
   CallMeter meter;
   WorkerPings pings;
   WorkerDrops drops;

@@ -318,7 +318,7 @@ void WorkerDirectory::say_goodbye_if_answered(Worker& worker) {
     if (worker.goodbye->replies > 0 && context_.now < worker.replies_until &&
         !session->closing.begun())
       return;
-    worker.goodbye->replies += worker.failed_ports;
+    worker.goodbye->replies += entities_.calls.kept_ports().end_count(worker.key());
   }
   worker.stops = false;
   std::string envelope;

@@ -31,7 +31,7 @@ struct Call {
   struct Port {
     Time since = kNever;  // the end of the turn that kept it
     Time until = kNever;  // the end of its host's `port_wait`; never without a declaration
-    // When a callback or background task asked, if one did. An older port may depend on this one.
+    // When an entity asked, if one did. An older port may depend on this one.
     Time nested_since{};
     PortUse* use = nullptr;
   };
@@ -48,6 +48,7 @@ struct Call {
   Port port;                // in that case
   std::uint64_t shard = 0;  // see EntityShard::key
   std::string entity;
+  NodeKey worker = kNoNode;     // that has its port
   Caller caller;                // until it is answered
   std::vector<Caller> repeats;  // or the asks that share a coalesced read
   std::uint64_t slot = 0;       // until the reply is here

@@ -171,16 +171,12 @@ void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
   if (call->stage == Call::Stage::direct) return finish(call, reply);
   if (call->stage == Call::Stage::acknowledging)
     return finish(call, reply.error == Errc::timeout ? ReplyView{Errc::no_reply, {}, {}} : reply);
+  if (call->keeps_port && kept_ports_.note_if_lost(*call, reply.error)) count_as_cut(*call);
   // These two promise nothing, and are no result of the operation.
   if (reply.error == Errc::timeout || reply.error == Errc::unknown_outcome) {
-    if (call->keeps_port) count_as_cut(*call);  // its entity has stopped
     answer(*call, reply);
     call->reply = {Errc::reply_evicted, kReplyNotStored};
   } else {
-    // The port may have been destroyed with its entity.
-    if (reply.error == Errc::no_reply && call->port.since != kNever &&
-        !kept_ports_.is_awaited(*call))
-      count_as_cut(*call);
     call->reply = OwnedReply::of(reply);
   }
   if (call->stage == Call::Stage::committed) release(call);
@@ -269,7 +265,8 @@ void Calls::answer(Call& call, const ReplyView& reply) {
 
 wire::Correlation Calls::assign(const Call* call, NodeKey worker) {
   if (call == nullptr || call->slot == 0) return {};
-  if (Asks::Ask* const ask = asks_.slots().find(call->slot)) ask->target = worker;
+  if (Asks::Ask* const ask = asks_.slots().find(call->slot))
+    ask->target = ask->origin.call->worker = worker;
   return {{}, context_.self(), call->slot};
 }
 
@@ -322,6 +319,7 @@ std::set<std::string> Calls::fail_assigned(std::optional<NodeKey> worker,
                                            std::optional<std::uint64_t> shard,
                                            std::string_view text) {
   std::set<std::string> entities;
+  if (worker && !shard) kept_ports_.end_count(*worker);
   const auto wanted = [&](const Asks::Ask& ask) {
     const bool assigned = worker ? ask.target == *worker
                                  : ask.origin.call != nullptr && ask.target != context_.self();

@@ -64,7 +64,7 @@ class Calls {
   // --- these count only the callers that are still waiting ---
   [[nodiscard]] std::size_t awaiting(NodeKey worker) const;
   [[nodiscard]] std::size_t callers_of(const Call& call) const;
-  // Of one worker, or of any host. It leaves out those that callbacks asked for after `nested_by`.
+  // Of one worker, or of any host. It leaves out those that entities asked for after `nested_by`.
   [[nodiscard]] bool awaits_kept_port(std::optional<NodeKey> worker = {},
                                       Time nested_by = kNever) const;
   // For asks that a deadline is about to fail. `fail_assigned` does this for the calls of a shard.

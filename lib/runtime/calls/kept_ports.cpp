@@ -17,6 +17,22 @@ bool KeptPorts::is_awaited(const Call& call, PortLimits host) const {
   return !left_to_hook && now - port.since < context_.config.handoff_timeout / 2;
 }
 
+bool KeptPorts::note_if_lost(const Call& call, Errc answer) {
+  const auto stop = stops_.find(call.worker);
+  const PortLimits host = stop == stops_.end() ? PortLimits{} : stop->second.limits;
+  // While a port is awaited, only the entity's own code can have dropped it.
+  const bool destroyed =
+      answer == Errc::no_reply && call.port.since != kNever && !is_awaited(call, host);
+  if (answer != Errc::unknown_outcome && !destroyed) return false;
+  if (stop != stops_.end()) stop->second.lost += calls_.callers_of(call);
+  return true;
+}
+
+std::size_t KeptPorts::end_count(NodeKey worker) {
+  const auto stop = stops_.extract(worker);
+  return stop.empty() ? 0 : stop.mapped().lost;
+}
+
 bool KeptPorts::any(std::uint64_t shard, std::string_view entity) const {
   return !ports_.empty() && ports_.lower_bound(Key(shard, entity, 0)) !=
                                 ports_.upper_bound(Key(shard, entity, UINT64_MAX));

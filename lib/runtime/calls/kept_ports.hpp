@@ -34,9 +34,21 @@ class KeptPorts {
                                  PortLimits host) const;
   // Those that a move of the shard waits for. They are valid until the next reply.
   [[nodiscard]] std::vector<const Call*> awaited_in(std::uint64_t shard) const;
-  [[nodiscard]] bool is_awaited(const Call& call, PortLimits host = {}) const;
+
+  // Returns whether this answer to a kept port means that its entity has stopped too early.
+  bool note_if_lost(const Call& call, Errc answer);
+  // A stopping worker reports how many of those it had.
+  void begin_count(NodeKey worker, PortLimits limits) { stops_[worker] = {limits}; }
+  std::size_t end_count(NodeKey worker);
 
  private:
+  struct WorkerStop {
+    PortLimits limits;
+    std::size_t lost = 0;
+  };
+
+  [[nodiscard]] bool is_awaited(const Call& call, PortLimits host = {}) const;
+
   using Key = std::tuple<std::uint64_t, std::string, std::uint64_t>;
   static Key key_of(const Call& call) { return {call.shard, call.entity, call.slot}; }
 
@@ -44,6 +56,7 @@ class KeptPorts {
   const Calls& calls_;
   std::map<Key, std::weak_ptr<Call>> ports_;
   PortLimits node_;
+  std::map<NodeKey, WorkerStop> stops_;
 };
 
 }  // namespace shardbus::runtime

@@ -202,11 +202,6 @@ void FrontDoor::on_reply(FrontSession& session, const wire::Envelope& envelope) 
   if (!reply.correlation.is_port()) return context_.drop_reply("it has no reply port");
   // From a worker, too_large is about the reply of a handler that has run.
   const Errc code = Errc{reply.code} == Errc::too_large ? Errc::handler_failed : Errc{reply.code};
-  if (code == Errc::unknown_outcome && reply.correlation.node == context_.self()) [[unlikely]] {
-    const Asks::Ask* const ask = asks_.slots().find(reply.correlation.slot);
-    if (ask != nullptr && ask->origin.call != nullptr && ask->origin.call->keeps_port)
-      ++remote_.workers().find(session.number)->failed_ports;
-  }
   asks_.answer(reply.correlation.node, reply.correlation.slot, {code, reply.text, reply.payload});
 }
 

@@ -52,6 +52,12 @@ void skip_reindex(Turns& turns, Work& work, Letter& letter) {
       .with_cause(kCauseNotReadOnly);
 }
 
+// Timers do not keep an entity active, but they go on while its ports do.
+[[gnu::cold]] bool timer_may_answer(const Work& work, const KeptPorts& ports) {
+  return ports.any(work.shard->key(), work.cell->id()) &&
+         ports.keep_active(work.shard->key(), work.cell->id(), {.undeclared = {}});
+}
+
 }  // namespace
 
 [[gnu::noinline]] void Scheduler::call_timed(EntityShard& shard, Cell& cell, std::uint64_t sender,
@@ -191,8 +197,9 @@ bool Scheduler::advance_once(Work& work) {
     return false;
   }
   const auto is_message = [](const Letter& queued) { return queued.progress.tick == 0; };
-  const bool idle =
-      state.stop() == EntityState::Stop::when_idle && work.mailbox.find(is_message) == nullptr;
+  const bool idle = state.stop() == EntityState::Stop::when_idle &&
+                    work.mailbox.find(is_message) == nullptr &&
+                    (letter == nullptr || !timer_may_answer(work, calls_.kept_ports()));
   const bool is_control = letter != nullptr && letter->traits.kind != LetterTraits::Kind::message;
   const bool separate = shard.kind.behaviour.hooks || shard.kind.durable != nullptr ||
                         (shard.kind.overlaps && !shard.untracked);
@@ -411,7 +418,8 @@ bool Scheduler::begin(Work& work, Letter& letter) {
   letter.progress.operation_slot = letter.call->slot;
   letter.call->budget = budget;
   letter.call->keeps_port = request.durable && letter.may_keep_port();
-  if (request.durable && letter.is_background_ask()) letter.call->port.nested_since = letter.queued;
+  if (request.durable && !letter.traits.outbox && letter.is_from_entity())
+    letter.call->port.nested_since = letter.queued;
   if (letter.call->is_tell && letter.is_durable_tell())
     letter.call->tell = std::make_unique<store::OutboxMessage>(letter.copy());
   if (bytes > 0)

@@ -81,31 +81,44 @@ void serve_meanwhile(EntityTable& table, EntityShard& shard, const LongHandlers&
   }
 }
 
-bool serve_callbacks(EntityTable& table, EntityShard& shard, const KeptPorts& ports) {
-  // The ports of such asks do not count, or a steady stream of them would never end.
-  const auto precedes = [&](const Call* call) {
-    return call->port.nested_since <= shard.draining_since;
+Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_port) {
+  struct Sent {
+    Letter* letter;
+    std::string_view from;  // a C++ callback does not name its entity, so it could be any
   };
-  if (std::ranges::none_of(ports.awaited_in(shard.key()), precedes)) return false;
+  const bool has_port = ports.any(work.shard->key(), work.cell->id());
+  std::vector<Sent> seen;
+  std::size_t left = kPerEntity;
+  for (Letter& letter : work.mailbox) {
+    if (letter.progress.admitted || !letter.is_from_entity()) continue;
+    const std::string_view from = wire::parse_headers(letter.message().headers).from;
+    seen.push_back({&letter, from});
+    if (letter.traits.chained || (!has_port && !letter.is_background_ask())) continue;
+    const auto own = std::ranges::find_if(
+        seen, [from](const Sent& one) { return one.from.empty() || one.from == from; });
+    Letter* const first = own->from.empty() ? seen.front().letter : own->letter;
+    if (may_add_port || !first->may_keep_port()) return first;
+    if (--left == 0) break;
+  }
+  return nullptr;
+}
+
+bool serve_callbacks(EntityTable& table, EntityShard& shard, const KeptPorts& ports) {
+  const std::vector<const Call*> awaited = ports.awaited_in(shard.key());
+  if (awaited.empty()) return false;
+  // Only the ports from before the drain may cause new ones, so that it ends.
+  const bool may_add_port = std::ranges::any_of(
+      awaited, [&](const Call* call) { return call->port.nested_since <= shard.draining_since; });
   for (const Cell::Owner& cell : shard.cells) {
     Work* const work = cell->work;
     if (work == nullptr || !work->turns.empty()) continue;
-    const bool has_port = ports.any(shard.key(), cell->id());
-    const Letter* needed = nullptr;
-    std::size_t left = kPerEntity;
-    for (const Letter& one : work->mailbox) {
-      if (!one.is_background_ask() && (!has_port || one.traits.chained || !one.is_from_entity()))
-        continue;
-      needed = &one;
-      if (--left == 0) break;
+    for (std::size_t left = kPerEntity; left > 0; --left) {
+      Letter* const next = next_for_ports(*work, ports, may_add_port);
+      if (next == nullptr) break;
+      next->progress.admitted = true;
+      EntityTable::note(*work, *next);
+      table.schedule(*work);
     }
-    if (needed == nullptr) continue;
-    for (Letter* at = work->mailbox.front(); at != needed->next; at = at->next) {
-      if (!at->is_from_entity()) continue;
-      at->progress.admitted = true;
-      EntityTable::note(*work, *at);
-    }
-    table.schedule(*work);
   }
   return true;
 }
