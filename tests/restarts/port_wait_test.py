@@ -47,10 +47,10 @@ class Office(Cluster):
             async def promise(self, reply: shardbus.ReplyPort):
                 asyncio.get_running_loop().call_later(3, reply.send, 1)
 
-            async def promise_slowly(self, reply: shardbus.ReplyPort):
+            async def promise_slowly(self, how: str, reply: shardbus.ReplyPort):
                 ports.put(None)
                 await asyncio.sleep(1)
-                await self.promise(reply)
+                await getattr(self, how)(reply)
 
             async def echo(self, reply: shardbus.ReplyPort):
                 asyncio.get_running_loop().call_later(0.1, reply.send, 1)
@@ -69,7 +69,7 @@ class Office(Cluster):
 
             async def sleep(self, seconds: float, reply: shardbus.ReplyPort):
                 self.sleepers.append(reply)
-                self.ctx.set_timer("alarm", seconds, "wake")
+                self.ctx.set_timer(str(id(reply)), seconds, "wake")
 
             async def wake(self):
                 self.sleepers.pop(0).send(1)
@@ -172,10 +172,10 @@ def test_balancing_goes_on_once_a_slow_port_is_answered(office):
     wait_until(lambda: office["a"].owners("desk").count("b") == 2, "it is balanced", PATIENCE)
 
 
-@pytest.mark.parametrize("old", [None, pytest.param(NEVER, marks=FULL)])
-def test_the_time_is_that_of_the_release_that_has_kept_the_port(office, old):
+@pytest.mark.parametrize(("old", "how"), [(None, "promise"), (NEVER, "tell_self")])
+def test_the_time_is_that_of_the_release_that_has_kept_the_port(office, old, how):
     office.bring_up(old, "a")
-    ask = office.desk.ask_future("promise_slowly", timeout=PATIENCE)
+    ask = office.desk.ask_future("promise_slowly", how, timeout=PATIENCE)
     office.ports.get(timeout=PATIENCE)
     office.worker(office["a"], [office.desk_type(0)])
     office.disturb("worker")
@@ -231,6 +231,22 @@ def test_callbacks_may_tell_their_entity_to_answer_while_calls_keep_coming(offic
 
     asks = calls_during(call(0).result, call)
     asks += calls_during(lambda: office.disturb(how), call)
+    assert {ask.result() for ask in asks} == {1}
+
+
+@pytest.mark.parametrize("method", ["tell_self", "sleep"])
+def test_entities_answer_their_ports_before_they_go_to_an_added_worker(office, method):
+    office.bring_up(NEVER, "a")
+
+    def call(number):
+        desk = office["a"].client.entity("desk", str(number % 8))
+        return desk.ask_future(method, 1 if method == "sleep" else None, PATIENCE)
+
+    def add_worker():
+        office.worker(office["a"], [office.desk_type(NEVER)])
+        assert [call(number).result() for number in range(3)] == [1, 1, 1]
+
+    asks = calls_during(call(7).result, call) + calls_during(add_worker, call)
     assert {ask.result() for ask in asks} == {1}
 
 

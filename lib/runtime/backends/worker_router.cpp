@@ -83,7 +83,9 @@ Worker* WorkerRouter::find_other_host(Work& work, Letter* letter, WorkerActivati
 // handlers or the callers of its deferred replies may be waiting for that call.
 bool WorkerRouter::is_tied(const Work& work, const Letter* letter, WorkerActivation& current) {
   if (work.shard->draining()) return true;  // it stops anyway
-  if (letter != nullptr && letter->progress.admitted && letter->is_save_request()) return true;
+  if (letter != nullptr && letter->progress.admitted &&
+      (letter->is_save_request() || work.hints.answers_ports))
+    return true;
   const bool overlaps = work.shard->kind.overlaps && !work.turns.empty() && letter != nullptr &&
                         work.overlaps(letter->traits.access);
   if (!current.worker->leaving) return overlaps || current.owes_replies();

@@ -447,6 +447,10 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
       parts_.table.trace_commit(record.shard, *span);
   }
   for (Changes::Reply& other : changes.replies) {
+    // A callback may have sent this message, and such a message does run during a move.
+    if (const Letter* const cause = turn.letters.front();
+        cause != nullptr && !cause->traits.chained && cause->is_from_entity())
+      turn.shard->kind.methods.sends_between_turns = true;
     if (!turn.shard->kind.methods.sends_between_turns) parts_.calls.on_answer_by_handler(other.to);
     parts_.table.hold(record, late_reply(other.to, std::move(other.reply)));
   }

@@ -5,6 +5,7 @@
 #include "base/raised.hpp"
 #include "runtime/entity/call_request.hpp"
 #include "runtime/entity/coalescing.hpp"
+#include "runtime/entity/slow_drain.hpp"
 #include "runtime/shared/user_code.hpp"
 
 namespace shardbus::runtime {
@@ -50,6 +51,16 @@ void skip_reindex(Turns& turns, Work& work, Letter& letter) {
                                             " is not read-only, or does not exist; declare it "
                                             "read-only to watch it or to GET it")
       .with_cause(kCauseNotReadOnly);
+}
+
+// For an entity that changes workers. Other kinds of messages wait for its next one.
+[[gnu::cold]] Letter* next_handler_for_ports(const Work& work, const KeptPorts& ports) {
+  // Nothing may pass a message that the worker has skipped.
+  if (work.mailbox.find([](const Letter& one) { return one.progress.admitted; }) != nullptr)
+    return nullptr;
+  Letter* const next = next_for_ports(work, ports, false);
+  return next == nullptr || next->traits.event || next->message().method.starts_with('$') ? nullptr
+                                                                                          : next;
 }
 
 // Timers do not keep an entity active, but they go on while its ports do.
@@ -228,7 +239,7 @@ bool Scheduler::advance_once(Work& work) {
   return false;
 }
 
-// An entity that is about to move runs only the saves that let its last replies leave.
+// An entity that is about to move runs only what its last replies may need.
 [[gnu::cold]] bool Scheduler::stays_for_ports(Work& work) {
   constexpr Duration kReviewAfter = milliseconds(50);
   EntityShard& shard = *work.shard;
@@ -243,18 +254,20 @@ bool Scheduler::advance_once(Work& work) {
   if (shard.draining()) shard.progress.handler_seen = context_.now;  // the hooks keep their time
   work.hints.answers_ports = true;
   table_.sweep_by(context_.now + kReviewAfter);
-  Letter* const save = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
+  Letter* needed = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
+  // A drain admits such messages itself.
+  if (needed == nullptr && !shard.draining()) needed = next_handler_for_ports(work, ports);
   // One that the host has skipped is left to the deactivation.
-  if (save == nullptr || save->progress.admitted) return true;
-  save->progress.admitted = true;
+  if (needed == nullptr || needed->progress.admitted) return true;
+  needed->progress.admitted = true;
   // Without its host or its store, `can_start` would have a draining shard try again at once.
   const bool is_ready = shard.backend->check(shard) == Pause::none &&
                         shard.kind.durable != nullptr &&
                         shard.kind.durable->check(shard) == Pause::none &&
                         (!shard.strict || context_.strict_right->holds());
-  if (is_ready && is_prepared(work, save) && shard.backend->route(work, save) == Pause::none)
-    invoke(work, *save);
-  const auto is_that = [save](const Letter& one) { return &one == save; };
+  if (is_ready && is_prepared(work, needed) && shard.backend->route(work, needed) == Pause::none)
+    invoke(work, *needed);
+  const auto is_that = [needed](const Letter& one) { return &one == needed; };
   if (Letter* const unsent = work.mailbox.find(is_that)) unsent->progress.admitted = false;
   return true;
 }

@@ -100,8 +100,8 @@ std::set<std::string> types_put_off(const ClusterView& before, const ClusterView
   if (before.table == view.table) return before.put_off;
   std::set<std::string> types;
   for (const HostedType& host : view.hosts) {
-    const TypeTable *const was = find(*before.table, host.name), *const is =
-                                                                     find(*view.table, host.name);
+    const TypeTable* const was = find(*before.table, host.name);
+    const TypeTable* const is = find(*view.table, host.name);
     if (was == nullptr || is == nullptr ||
         std::ranges::find(is->entries, view.status.self.key, &TableEntry::owner) !=
             is->entries.end())
