@@ -178,6 +178,17 @@ bool read_behaviour_key(Cursor& in, std::string_view key, Behaviour& out) {
   return true;
 }
 
+void write_method_options(Writer& out, const std::vector<MethodOptions>& methods) {
+  out.array(methods.size());
+  for (const MethodOptions& method : methods) {
+    out.array(method.coalesce ? 4 : 3);
+    out.str(method.name);
+    write_enum_number(out, method.access);
+    out.uint(method.batch);
+    if (method.coalesce) out.boolean(true);
+  }
+}
+
 void write_behaviour(Writer& out, const Behaviour& behaviour) {
   const LifecycleOptions& options = behaviour.lifecycle;
   const bool stored = behaviour.persistence != Persistence::none || behaviour.remember ||
@@ -243,14 +254,7 @@ void write_behaviour(Writer& out, const Behaviour& behaviour) {
   out.array(options.singletons.size());
   for (const std::string& id : options.singletons) out.bin(id);
   out.str("methods");
-  out.array(behaviour.methods.size());
-  for (const MethodOptions& method : behaviour.methods) {
-    out.array(method.coalesce ? 4 : 3);
-    out.str(method.name);
-    write_enum_number(out, method.access);
-    out.uint(method.batch);
-    if (method.coalesce) out.boolean(true);
-  }
+  write_method_options(out, behaviour.methods);
 }
 
 }  // namespace
