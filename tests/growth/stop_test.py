@@ -76,15 +76,17 @@ def test_only_entities_with_a_hook_or_background_work_are_deactivated(fleet, mon
             assert {plain("plain", name).ask("add", None, 60) for name in idle} == {1}
             assert plain("hooked", "hook").ask("add", None, 60) == 1
             plain("plain", "task").ask("work", None, 60)
-            plain("plain", "port").ask_future("park", None, 3600)
+            parked = plain("plain", "port").ask_future("park", None, 3600)
             assert plain("plain", "port").ask("add", None, 60) == 1
             plain("plain", "asks").ask("ask_without_waiting", None, 60)
             plain("late", "tells").ask("tell_after_the_handler", None, 60)
             if stops == "worker":
-                assert leaving.stop(60).clean
+                assert leaving.stop(60) == shardbus.StopReport((), {}, unanswered_asks=1)
             with shardbus.Worker(second.address, TYPES):
                 if stops == "node":
-                    assert first.stop() == 0
+                    assert first.stop() == 6
+                    assert "1 of the accepted asks went unanswered" in first.log()
+                assert isinstance(parked.exception(60), shardbus.NoReply)
                 assert deactivated == dict.fromkeys(["hook", "task", "port", "asks", "tells"], 1)
                 assert {plain("plain", name).ask("add", None, 60) for name in idle} == {2}
                 assert plain("hooked", "hook").ask("add", None, 60) == 12

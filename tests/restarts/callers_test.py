@@ -25,6 +25,10 @@ def stage(site, name):
             if path:
                 getattr(self.ctx.entity(path[0], ""), how)("take", {"path": path[1:]})
 
+        @shardbus.on_activate
+        def open(self):
+            site.opened.append(name)
+
         @shardbus.on_deactivate
         def close(self, reason):
             site.closed.append(name)
@@ -39,7 +43,7 @@ class Shop(Cluster):
 
     def __init__(self):
         super().__init__("--builtin-types=false", f"--leave-timeout={NEVER}s", *PATIENT)
-        self.seen, self.closed, self.hurry = [], [], threading.Event()
+        self.seen, self.opened, self.closed, self.hurry = [], [], [], threading.Event()
         self.first_hook, self.pause = lambda ctx: None, 0
 
     def bring_up(self):
@@ -118,7 +122,8 @@ def test_steady_calls_from_a_host_that_stays_do_not_hold_it(site, path, how):
     finally:
         site.hurry.set()
         producer.join()
-    assert site.closed == ["stock"]
+    # An ask that follows the hook activates the entity again.
+    assert site.closed == ["stock"] * (site.opened.count("stock") if how == "ask" else 1)
     site["a"].kill()  # its worker need not finish the asks that can only fail
 
 
