@@ -113,6 +113,9 @@ shardbus_seeds(move_awaits_backlog --overload --seed 686875403 --seeds 1)
 # In this one a removed node has tells for a shard whose lease another node keeps.
 shardbus_seeds(leaver_without_lease --refusals --seed 82 --seeds 1)
 
+# In this one it has tells for a shard that the others have split since.
+shardbus_seeds(leaver_with_old_map --durable --splits --seed 897764698131 --seeds 1)
+
 # In this one a call that fails by itself always comes just before one whose row is refused.
 shardbus_seeds(refusal_behind_failure --refusals --seed 783067266 --seeds 1)
 

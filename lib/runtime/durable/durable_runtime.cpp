@@ -229,7 +229,7 @@ DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
   if (const std::string& failure = link_.failure(durable.database); !failure.empty())
     return {failure, true};
   if (!durable.refusal.empty())
-    return {durable.refusal, durable.acquire_at > context_.now, durable.holder.key != 0};
+    return {durable.refusal, durable.acquire_at > context_.now, durable.contested};
   return {"the store has not granted the shard's lease yet"};
 }
 

@@ -198,6 +198,7 @@ struct DurableShard {
   Time asked_at{};             // for its lease, the last time
   store::Owner holder;         // who had the lease at the last attempt
   std::string refusal;         // of that attempt
+  bool contested = false;      // it met the lease, layout or partition map of another node
   Records records;
   Record* last_found = nullptr;  // each turn needs its record several times
   // By entity, until its next turn. One for each open ask at most.

@@ -305,6 +305,7 @@ void Leases::on_grant(DurableShard& shard, const store::Lease& lease, Time sent)
   shard.timeline = {link_.database(shard.database)->timeline().database, lease.timeline};
   calling.next_lapse = {};
   shard.holder = {};
+  shard.contested = false;
   shard.refusal.clear();
   extend(shard, sent);
   calling.next_renewal = std::min(calling.next_renewal, sent + interval_);
@@ -313,6 +314,8 @@ void Leases::on_grant(DurableShard& shard, const store::Lease& lease, Time sent)
 
 void Leases::on_refusal(DurableShard& shard, const store::Lease& lease) {
   context_.count(Count::lease_retries);
+  shard.contested =
+      lease.holder.key != 0 || lease.partition.version > 0 || lease.layout != layout_of(shard);
   if (lease.partition.version > 0) return report_stored_map(shard, lease.partition);
   const DatabaseSet* const databases = link_.databases();
   if (databases != nullptr) to_follow_[shard.database].push_back(&shard);
