@@ -71,6 +71,10 @@ class Office(Cluster):
                 self.sleepers.append(reply)
                 self.ctx.set_timer(str(id(reply)), seconds, "wake")
 
+            async def remind(self, seconds: float, reply: shardbus.ReplyPort):
+                self.sleepers.append(reply)
+                self.ctx.set_reminder(str(id(reply)), seconds, "wake")
+
             async def wake(self):
                 self.sleepers.pop(0).send(1)
 
@@ -219,6 +223,29 @@ def test_nothing_waits_for_a_port_whose_caller_has_given_up(office, how):
     with pytest.raises(shardbus.Timeout):
         office.desk.ask("poll", timeout=0.5, operation="only")
     office.disturb(how)
+
+
+@pytest.mark.parametrize("office", ["--handoff-timeout=600s"], indirect=True)
+@pytest.mark.parametrize("port_wait", [None, NEVER])
+@pytest.mark.parametrize("method", ["sleep", "remind"])
+def test_timers_and_reminders_answer_ports_while_a_move_waits(office, method, port_wait):
+    office.bring_up(port_wait)
+    ask = office.keep_port(method, 1)
+    office.disturb("move")
+    assert ask.result(PATIENCE) == 1
+
+
+@EVERY_WAY
+@pytest.mark.parametrize("method", ["sleep", "remind"])
+def test_timers_and_reminders_answer_ports_while_calls_keep_coming(office, how, method):
+    office.bring_up(NEVER)
+
+    def call(_):
+        return office.desk.ask_future(method, 0.3, timeout=PATIENCE)
+
+    asks = calls_during(call(0).result, call)
+    asks += calls_during(lambda: office.disturb(how), call)
+    assert {ask.result() for ask in asks} == {1}
 
 
 @EVERY_WAY

@@ -94,7 +94,7 @@ bool WindDown::adds_port(const Work& work, const Letter& letter) const {
   if (!letter.may_keep_port()) return false;
   if (letter.queued <= began_ && !catalog_.hosted_elsewhere(letter.kind->info->name)) return false;
   const auto is_other = [](const Letter& one) {
-    const bool can_pass = one.is_save_request() || one.progress.tick != 0 ||
+    const bool can_pass = one.is_save_request() || one.progress.tick != 0 || one.traits.reminder ||
                           (!one.traits.chained && one.is_from_entity());
     return !one.may_keep_port() && !can_pass;
   };
@@ -143,7 +143,8 @@ bool WindDown::admits_while_holding(Work& work, Letter& letter) {
   const Letter* next = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
   const KeptPorts& ports = entities_.calls.kept_ports();
   if (next == nullptr && ports.any(work.shard->key(), work.cell->id()))
-    next = work.mailbox.find([](const Letter& one) { return one.progress.tick != 0; });
+    next = work.mailbox.find(
+        [](const Letter& one) { return one.progress.tick != 0 || one.traits.reminder; });
   if (next == nullptr && letter.may_keep_port()) {
     next = next_for_ports(work, ports, callbacks_may_ask_);
     if (next == &letter) return true;

@@ -90,7 +90,9 @@ Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_po
   std::vector<Sent> seen;
   std::size_t left = kPerEntity;
   for (Letter& letter : work.mailbox) {
-    if (letter.progress.admitted || !letter.is_from_entity()) continue;
+    if (letter.progress.admitted) continue;
+    if (has_port && (letter.progress.tick != 0 || letter.traits.reminder)) return &letter;
+    if (!letter.is_from_entity()) continue;
     const std::string_view from = wire::parse_headers(letter.message().headers).from;
     seen.push_back({&letter, from});
     if (letter.traits.chained || (!has_port && !letter.is_background_ask())) continue;
