@@ -97,6 +97,10 @@ def test_the_type_counts_as_unhosted_meanwhile(site):
     site.begin()
     for node in site:
         assert "diary" in node.admin("workers")["unhosted"]
+        # Released programs, such as an older `shardbusctl wait`, tell that from the owners.
+        (table,) = node.admin("shards", {"type": "diary"})
+        assert [row[1] for row in table["shards"]] == [None] * 4
+        assert "c" in node.owners("diary")
     assert "nobody hosts" in site.ctl("wait", "--type", "diary", "--timeout", "3s").stderr
     with pytest.raises(shardbus.NoSuchType, match="no worker hosts diary"):
         site.counts()

@@ -157,7 +157,12 @@ class Node:
     def owners(self, type_name="counter"):
         """Returns the owner's name, or None, for each shard; nothing for an unknown type."""
         tables = self.admin("shards", {"type": None})
-        return [row[1] for table in tables if table["type"] == type_name for row in table["shards"]]
+        rows = [row for table in tables if table["type"] == type_name for row in table["shards"]]
+        if not rows or any(row[1] for row in rows):
+            return [row[1] for row in rows]
+        exact = self.admin("owners", {"type": type_name})  # `shards` omits those without a host
+        return [None if node is None else exact["nodes"][node]
+                for table in exact["types"] for node in table["owners"]]
 
     def where(self, type_name, entity):
         return self.admin("where", {"type": type_name, "id": entity.encode()})

@@ -58,6 +58,7 @@ class AdminAnswers {
  private:
   [[nodiscard]] std::string name_of(NodeKey node) const;
   [[nodiscard]] bool gone(NodeKey node) const;
+  [[nodiscard]] bool stays(NodeKey node) const;
   void owner(NodeKey node);
   void generation(const Generation& generation);
   void cluster_entries();
@@ -85,6 +86,11 @@ bool AdminAnswers::gone(NodeKey node) const {
   return std::none_of(members.begin(), members.end(), [node](const auto& member) {
     return member.member.node.key == node && member.reach != failure::Reach::dead;
   });
+}
+
+// A drain leaves a type without a host while its worker changes nodes, and is not over by then.
+bool AdminAnswers::stays(NodeKey node) const {
+  return !gone(node) && !std::ranges::binary_search(view_.table->orders.draining, name_of(node));
 }
 
 void AdminAnswers::owner(NodeKey node) {
@@ -217,11 +223,14 @@ void AdminAnswers::shards(const std::string& only) {
     out_.entry("shard_count", type.shard_count);
     out_.value(std::string_view("shards"));
     const std::size_t slots = slots_of(type.map, type.shard_count);
+    // Released programs take an owner for a host, but such an owner only keeps waiting tells.
+    const bool unhosted = plane_.parts().context.durable_types.contains(type.name) &&
+                          is_unhosted(plane_.parts().catalog, type.name);
     out_.array(slots);
     for (std::size_t i = 0; i < slots; ++i) {
       out_.array(4);
       out_.value(static_cast<std::uint64_t>(i));
-      owner(type.entries[i].owner);
+      owner(unhosted && stays(type.entries[i].owner) ? kNoNode : type.entries[i].owner);
       generation(type.entries[i].generation);
       const bool known = local != nullptr && i < local->shards.size();
       const RegionState state = known ? local->shards[i].region.state() : RegionState::none;

@@ -77,11 +77,7 @@ std::set<std::string> unhosted_types(DataParts& parts) {
     const std::vector<std::string> stored = store->describe().types;
     names.insert(stored.begin(), stored.end());
   }
-  std::erase_if(names, [&](const std::string& name) {
-    const TypeInfo* const own = parts.catalog.find(name);
-    return name.starts_with('$') || parts.catalog.known(name) != nullptr ||
-           (own != nullptr && own->hosted());
-  });
+  std::erase_if(names, [&](const std::string& name) { return !is_unhosted(parts.catalog, name); });
   return names;
 }
 
@@ -153,6 +149,12 @@ void write_failures(AdminWriter& out, const DataParts& parts, bool with_texts) {
 }
 
 }  // namespace
+
+bool is_unhosted(Catalog& catalog, const std::string& type) {
+  const TypeInfo* const own = catalog.find(type);
+  return !type.starts_with('$') && catalog.known(type) == nullptr &&
+         (own == nullptr || !own->hosted());
+}
 
 std::string admin_workers(DataPlane& plane) {
   DataParts& parts = plane.parts();
