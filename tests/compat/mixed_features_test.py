@@ -107,3 +107,25 @@ def test_a_large_cluster_gossips_in_full_while_an_older_broker_is_a_member():
         wait_until(cluster.agree, "the older broker knows every member")
         assert old.stop() == 0
         wait_until(lambda: modes(nodes) == {"quiescent"}, "all are quiescent again", 120)
+
+
+def test_an_older_broker_serves_a_type_that_declares_port_wait(tmp_path):
+    @shardbus.define("batch", port_wait=20)
+    class Batch:
+        state: int
+
+        def __init__(self, ctx):
+            self.ctx = ctx
+
+        def add(self, reply: shardbus.ReplyPort):
+            self.reply = reply
+            self.ctx.set_timer("flush", 0.01, "flush")
+
+        def flush(self):
+            self.state += 1
+            self.reply.send(self.state)
+
+    with Mixed("--store", f"sqlite:{tmp_path}/db", *PATIENT) as cluster:
+        old = cluster.add("old")
+        cluster.worker(old, [Batch])
+        assert old.client.entity("batch", "one").ask("add", timeout=60) == 1
