@@ -63,9 +63,12 @@ class Office(Cluster):
                 self.task = asyncio.create_task(ask_later())
 
             async def tell_self(self, reply: shardbus.ReplyPort):
+                await self.tell_self_after(1, reply)
+
+            async def tell_self_after(self, seconds: float, reply: shardbus.ReplyPort):
                 self.sleepers.append(reply)
                 own = self.ctx.entity("desk", self.ctx.id)
-                asyncio.get_running_loop().call_later(1, own.tell, "wake")
+                asyncio.get_running_loop().call_later(seconds, own.tell, "wake")
 
             async def sleep(self, seconds: float, reply: shardbus.ReplyPort):
                 self.sleepers.append(reply)
@@ -74,6 +77,13 @@ class Office(Cluster):
             async def remind(self, seconds: float, reply: shardbus.ReplyPort):
                 self.sleepers.append(reply)
                 self.ctx.set_reminder(str(id(reply)), seconds, "wake")
+
+            async def schedule(self, kind: str, after: float, takes: float):
+                getattr(self.ctx, f"set_{kind}")("chore", after, "chore", takes)
+
+            async def chore(self, seconds: float):
+                await asyncio.sleep(seconds)
+                self.state += 1
 
             async def wake(self):
                 self.sleepers.pop(0).send(1)
@@ -205,6 +215,7 @@ def test_a_port_that_the_hook_drops_counts_as_cut(office, how):
         office["a"].daemon.terminate()
         assert office["a"].wait_ended(PATIENCE) == 6
     assert isinstance(ask.exception(), shardbus.NoReply)
+    assert "port_wait" in str(ask.exception())
 
 
 @pytest.mark.parametrize("office", ["--handoff-timeout=600s"], indirect=True)
@@ -230,6 +241,7 @@ def test_nothing_waits_for_a_port_whose_caller_has_given_up(office, how):
 @pytest.mark.parametrize("method", ["sleep", "remind"])
 def test_timers_and_reminders_answer_ports_while_a_move_waits(office, method, port_wait):
     office.bring_up(port_wait)
+    office.desk.ask(method, 0.01, timeout=PATIENCE)  # which is no reason to rely on the hook
     ask = office.keep_port(method, 1)
     office.disturb("move")
     assert ask.result(PATIENCE) == 1
@@ -246,6 +258,53 @@ def test_timers_and_reminders_answer_ports_while_calls_keep_coming(office, how, 
     asks = calls_during(call(0).result, call)
     asks += calls_during(lambda: office.disturb(how), call)
     assert {ask.result() for ask in asks} == {1}
+
+
+@pytest.mark.parametrize("office", ["--leave-timeout=40s"], indirect=True)
+def test_a_timer_that_is_always_due_does_not_starve_the_tell_of_a_callback(office):
+    def call(_):
+        return office.desk.ask_future("tell_self", timeout=PATIENCE)
+
+    office.bring_up(None)
+    office.desk.ask("schedule", {"kind": "periodic_timer", "after": 0.05, "takes": 0.1})
+    asks = calls_during(call(0).result, call) + calls_during(office.stop_a, call)
+    assert {ask.result() for ask in asks} == {1}
+
+
+@FULL
+@pytest.mark.parametrize("office", ["--leave-timeout=16s"], indirect=True)
+@pytest.mark.parametrize(("how", "kind", "after"), [
+    ("broker", "reminder", 5), ("broker", "timer", 9), ("worker", "reminder", 9)])
+def test_a_stop_starts_no_timer_that_it_would_have_to_cut(office, how, kind, after):
+    office.bring_up(NEVER)
+    office.desk.ask("chore", 11, timeout=PATIENCE)
+    office.desk.ask("schedule", {"kind": kind, "after": after, "takes": 11})
+    ask = office.keep_port("tell_self_after", after + 0.5)
+    office.disturb(how, 16)
+    assert ask.result(PATIENCE) == 1
+
+
+def test_the_last_node_reports_no_timer_as_a_dropped_tell(office):
+    @shardbus.define("clock", shards=1)
+    class Clock:
+        state: int
+
+        def __init__(self, ctx):
+            self.ctx = ctx
+
+        async def start(self):
+            self.ctx.set_timer("tick", 0.01, "tick")
+
+        async def tick(self):
+            ticking.set()
+            await asyncio.sleep(2)
+
+    ticking = threading.Event()
+    office.worker(office.start("a")[0], [Clock])
+    office["a"].client.entity("clock", "one").ask("start", timeout=PATIENCE)
+    assert ticking.wait(PATIENCE)
+    office.stop_a()
+    assert "tell_dropped" not in office.log()
 
 
 @EVERY_WAY

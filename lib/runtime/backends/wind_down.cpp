@@ -94,7 +94,7 @@ bool WindDown::adds_port(const Work& work, const Letter& letter) const {
   if (!letter.may_keep_port()) return false;
   if (letter.queued <= began_ && !catalog_.hosted_elsewhere(letter.kind->info->name)) return false;
   const auto is_other = [](const Letter& one) {
-    const bool can_pass = one.is_save_request() || one.progress.tick != 0 || one.traits.reminder ||
+    const bool can_pass = one.is_save_request() || one.is_timer_or_reminder() ||
                           (!one.traits.chained && one.is_from_entity());
     return !one.may_keep_port() && !can_pass;
   };
@@ -142,12 +142,10 @@ bool WindDown::admits_while_holding(Work& work, Letter& letter) {
   if (takes(work, letter)) return true;
   const Letter* next = work.mailbox.find(std::mem_fn(&Letter::is_save_request));
   const KeptPorts& ports = entities_.calls.kept_ports();
-  if (next == nullptr && ports.any(work.shard->key(), work.cell->id()))
-    next = work.mailbox.find(
-        [](const Letter& one) { return one.progress.tick != 0 || one.traits.reminder; });
-  if (next == nullptr && letter.may_keep_port()) {
+  if (next == nullptr &&
+      (letter.may_keep_port() || ports.any(work.shard->key(), work.cell->id()))) {
     next = next_for_ports(work, ports, callbacks_may_ask_);
-    if (next == &letter) return true;
+    if (next == &letter) return letter.may_keep_port() || letter.is_timer_or_reminder();
   }
   if (next == nullptr || next == work.mailbox.front()) return false;
   const auto is_other = [next](const Letter& one) { return &one != next; };

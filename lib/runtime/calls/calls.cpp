@@ -11,6 +11,10 @@ namespace shardbus::runtime {
 
 namespace {
 
+constexpr std::string_view kPortDropped =
+    "the entity kept the reply port, and has dropped it or was deactivated; declare a longer "
+    "port_wait, or answer the port in a deactivation hook";
+
 bool has_failed(const CallHistory::Earlier& earlier) {
   const Errc code = earlier.reply.code;
   return earlier.open == nullptr && code != Errc::ok && code != Errc::no_reply &&
@@ -171,13 +175,14 @@ void Calls::on_reply(const CallPtr& call, const ReplyView& reply) {
   if (call->stage == Call::Stage::direct) return finish(call, reply);
   if (call->stage == Call::Stage::acknowledging)
     return finish(call, reply.error == Errc::timeout ? ReplyView{Errc::no_reply, {}, {}} : reply);
-  if (call->keeps_port && kept_ports_.note_if_lost(*call, reply.error)) count_as_cut(*call);
+  const bool lost = call->keeps_port && kept_ports_.note_if_lost(*call, reply.error);
+  if (lost) count_as_cut(*call);
   // These two promise nothing, and are no result of the operation.
   if (reply.error == Errc::timeout || reply.error == Errc::unknown_outcome) {
     answer(*call, reply);
     call->reply = {Errc::reply_evicted, kReplyNotStored};
   } else {
-    call->reply = OwnedReply::of(reply);
+    call->reply = OwnedReply::of(lost ? ReplyView{Errc::no_reply, kPortDropped, {}} : reply);
   }
   if (call->stage == Call::Stage::committed) release(call);
 }

@@ -1,6 +1,7 @@
 // Decides how long a durable entity stays active for the reply ports that it has kept.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <tuple>
 
@@ -32,6 +33,10 @@ class KeptPorts {
   // Whether the entity has to put off its deactivation. `host` has the limits of its worker.
   [[nodiscard]] bool keep_active(std::uint64_t shard, std::string_view entity,
                                  PortLimits host) const;
+  // Whether work that starts now and takes that long ends before a stop would cut it.
+  [[nodiscard]] bool has_time_for(Duration work, PortLimits host) const {
+    return context_.now + work < std::min(node_.declared, host.declared);
+  }
   // Those that a move of the shard waits for. They are valid until the next reply.
   [[nodiscard]] std::vector<const Call*> awaited_in(std::uint64_t shard) const;
 

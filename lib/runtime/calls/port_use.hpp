@@ -7,7 +7,7 @@ struct PortUse {
   bool kept = false;  // by a host whose stop waits for them
   bool hook_may_answer =
       false;  // the type has a deactivation hook, and no callback has sent anything
-  bool handlers_answer = false;  // for clients or timers, so a move would wait in vain
+  bool handlers_answer = false;  // for clients, so a move would wait in vain
 };
 
 }  // namespace shardbus::runtime

@@ -448,10 +448,12 @@ void TurnRecorder::hold_replies(Record& record, Turn& turn, Changes& changes) {
   }
   for (Changes::Reply& other : changes.replies) {
     // A callback may have sent this message, and such a message does run during a move.
-    if (const Letter* const cause = turn.letters.front();
-        cause != nullptr && !cause->traits.chained && cause->is_from_entity())
+    const Letter* const cause = turn.letters.front();
+    if (cause != nullptr && !cause->traits.chained && cause->is_from_entity())
       turn.shard->kind.methods.sends_between_turns = true;
-    if (!turn.shard->kind.methods.sends_between_turns) parts_.calls.on_answer_by_handler(other.to);
+    const bool by_timer = cause != nullptr && cause->is_timer_or_reminder();
+    if (!turn.shard->kind.methods.sends_between_turns && !by_timer)
+      parts_.calls.on_answer_by_handler(other.to);
     parts_.table.hold(record, late_reply(other.to, std::move(other.reply)));
   }
 }

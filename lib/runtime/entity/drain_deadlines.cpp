@@ -27,6 +27,12 @@ const Turn* oldest_handler(const EntityShard& shard) {
   return oldest;
 }
 
+// The drain has started it, for the sake of a kept reply port.
+bool is_timer_of_drain(const Turn& turn) {
+  return turn.kind == Turn::Kind::invoke && turn.since > turn.shard->draining_since &&
+         !precedes_drain(turn) && turn.letters.front()->is_timer_or_reminder();
+}
+
 std::string still_running(const Turn& turn) {
   return entity_name(*turn.shard, *turn.cell) + " is still running " + std::string(turn.method()) +
          "; try again when it has ended, or restart its host";
@@ -121,7 +127,8 @@ bool DrainDeadlines::spares_handlers(EntityShard& shard) const {
     return shard.turns == 0 && forced_from_ == kNever && shard.backend->host_leaves(shard);
   if (forced_from_ != kNever) return patient_until_ != kNever && context_.now < patient_until_;
   if (shard.backend->host_leaves(shard)) return true;
-  if (!can_go_back(shard) || (shard.local() && !shard.patience.applies)) return false;
+  const bool ends_it = shard.local() && !shard.patience.applies && !is_timer_of_drain(*turn);
+  if (!can_go_back(shard) || ends_it) return false;
   shard.progress.put_off = still_running(*turn);
   return true;
 }
@@ -181,8 +188,11 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   if (now < due(shard)) return false;
   const Duration timeout = context_.config.handoff_timeout;
   if (forced_from_ == kNever && !shard.backend->host_leaves(shard) && can_go_back(shard)) {
-    if (const Call* const call = oldest_declared_port(shard))
+    if (const Call* const call = oldest_declared_port(shard)) {
       progress.put_off = still_owes(shard, *call);
+      progress.advanced = now;
+      return false;
+    }
   }
   // The time for hooks and saving begins when the last handler has ended.
   if (progress.handler_seen > progress.advanced && oldest_handler(shard) == nullptr) {

@@ -10,13 +10,13 @@ namespace {
 
 // Whether it would not come again by itself.
 bool is_sent_once(const Work& work, const Letter& letter) {
-  if (letter.progress.tick != 0 || letter.traits.reminder || letter.traits.outbox) return false;
+  if (letter.is_timer_or_reminder() || letter.traits.outbox) return false;
   // The read of a watch is made again by the node that its watcher goes to.
   return !work.lacks_host() || !wire::parse_headers(letter.message().headers).read;
 }
 
 bool is_plain_tell(const Letter& letter) {
-  return letter.kept.asker() == kNoNode && letter.progress.tick == 0 && !letter.traits.reminder;
+  return letter.kept.asker() == kNoNode && !letter.is_timer_or_reminder();
 }
 
 template <class Matches>

@@ -41,8 +41,10 @@ class MethodTable {
   }
   [[nodiscard]] const Methods& all() const { return methods_; }
 
-  bool keep_ports = false;           // whether any of them does
-  bool sends_between_turns = false;  // a callback or task of a durable entity has done so
+  bool keep_ports = false;  // whether any of them does
+  // A callback or task of a durable entity has done so, or may have: an entity's tell has caused a
+  // reply through a kept port.
+  bool sends_between_turns = false;
 
  private:
   [[gnu::noinline]] Methods::value_type& find(std::string_view name) {

@@ -39,6 +39,12 @@ std::vector<Letter*> up_to_needed_call(const Work& work) {
   return {};
 }
 
+bool ends_in_time(const Work& work, Letter& letter, const KeptPorts& ports) {
+  return work.cell->phase() == core::Phase::active &&
+         ports.has_time_for(letter.method().elapsed.mean(),
+                            work.shard->backend->port_limits(*work.cell));
+}
+
 }  // namespace
 
 bool precedes_drain(const Turn& turn) {
@@ -91,8 +97,9 @@ Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_po
   std::size_t left = kPerEntity;
   for (Letter& letter : work.mailbox) {
     if (letter.progress.admitted) continue;
-    if (has_port && (letter.progress.tick != 0 || letter.traits.reminder)) return &letter;
-    if (!letter.is_from_entity()) continue;
+    if (has_port && letter.is_timer_or_reminder() && ends_in_time(work, letter, ports))
+      return &letter;
+    if (left == 0 || !letter.is_from_entity()) continue;
     const std::string_view from = wire::parse_headers(letter.message().headers).from;
     seen.push_back({&letter, from});
     if (letter.traits.chained || (!has_port && !letter.is_background_ask())) continue;
@@ -100,7 +107,7 @@ Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_po
         seen, [from](const Sent& one) { return one.from.empty() || one.from == from; });
     Letter* const first = own->from.empty() ? seen.front().letter : own->letter;
     if (may_add_port || !first->may_keep_port()) return first;
-    if (--left == 0) break;
+    --left;
   }
   return nullptr;
 }

@@ -32,7 +32,7 @@ void note_needed(EntityShard& shard, const Letter& ask);
 void serve_needed(EntityTable& table, EntityShard& shard);
 
 // The reply through a kept port may need a timer or reminder of its holder, an entity's tell to
-// that, or the ask of a callback. Returns the first such message, or an earlier one from its
+// the holder, or the ask of a callback. Returns the first such message, or an earlier one from its
 // sender, or null. That may pass the messages before it, because they have other senders.
 Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_port);
 // Returns whether the drain waits for a kept port, and then runs those messages.

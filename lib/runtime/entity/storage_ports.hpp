@@ -41,7 +41,7 @@ class DurablePort {
   struct Obstacle {
     std::string_view text;
     bool store_failed = false;
-    bool leased_elsewhere = false;
+    bool leased_elsewhere = false;  // or its type has another layout or map there
   };
   virtual Obstacle obstacle(EntityShard& shard) = 0;
   // Whether what the entity and `letter`, which may be null, need from the store is in memory. If

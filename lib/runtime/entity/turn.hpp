@@ -79,6 +79,7 @@ struct Letter {
     return (message().flags & wire::kFlagFromEntity) != 0 && kept.asker() != kNoNode &&
            !traits.chained && !traits.outbox;
   }
+  [[nodiscard]] bool is_timer_or_reminder() const { return progress.tick != 0 || traits.reminder; }
   [[nodiscard]] bool is_save_request() const { return message().method == kSaveMethod; }
   MethodLoad& method() {
     if (progress.method == nullptr) look_up_method();

@@ -350,6 +350,8 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
       if (died && call && call->from_outbox && (turn->durable || call->slot != 0)) {
         parts_.calls.suspect(*call, host.session);
         refuse_copies(work, letter, host.session);
+      } else if (letter.progress.tick != 0) {  // nobody has sent it, so it is no dropped tell
+        if (call) parts_.calls.withdraw(*call);
       } else if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
         parts_.calls.fail(*call, ReplyView::of(error));
       } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {

@@ -29,13 +29,15 @@ struct MoveToB {
 struct Keep {};
 struct Clean {};
 struct Refuse {};
+struct Arm {};
+struct Chore {};
 struct Price {};
 struct Book {};
 
 struct Room {
   static constexpr auto kDefinition =
       define("room", method<Keep, int>("keep"), method<Clean, int>("clean"),
-             method<Refuse, int>("refuse"));
+             method<Refuse, int>("refuse"), method<Arm, int>("arm"), method<Chore, int>("chore"));
 
   explicit Room(Desk* shared) : desk(shared) {}
   Task<> handle(const Keep& /*message*/, Context& context, const ReplyPort<int>& port) const {
@@ -44,6 +46,14 @@ struct Room {
   }
   int handle(const Clean& /*message*/) { return ++state; }
   static int handle(const Refuse& /*message*/) { throw Rejected("declined"); }
+  static int handle(const Arm& /*message*/, Context& context) {
+    context.set_timer("chore", 1s, "chore", Chore{});
+    return 0;
+  }
+  Task<int> handle(const Chore& /*message*/, Context& context) const {
+    while (!desk->move_refused) co_await context.sleep(1ms);
+    co_return 0;
+  }
 
   Desk* desk;
   int state = 0;
@@ -52,7 +62,8 @@ struct Room {
 struct Canary : Room {
   static constexpr auto kDefinition =
       define("room", method<Keep, int>("keep"), method<Clean, int>("clean"),
-             method<Refuse, int>("refuse"), method<Price, int>("price"), method<Book, int>("book"));
+             method<Refuse, int>("refuse"), method<Arm, int>("arm"), method<Chore, int>("chore"),
+             method<Price, int>("price"), method<Book, int>("book"));
 
   using Room::handle;
   using Room::Room;
@@ -147,6 +158,22 @@ TEST_P(WindDown, AMoveSparesAPortForTheDeclaredTime) {
   auto reply = ask<Keep>(b);
   const ReplyPort<int> port = desk_.port.get_future().get();
   lobby(b).ask(Clean{}, 60s).value();
+  ASSERT_TRUE(
+      eventually([&a] { return a.entity("$node", "").ask<void>("order", MoveToB{}).has_value(); }));
+  ASSERT_TRUE(eventually([this] { return desk_.move_refused.load(); }));
+  port.answer(7).check();
+  EXPECT_EQ(reply.get().value(), 7);
+}
+
+TEST_P(WindDown, AMoveAlsoSparesThePortWhileATimerRuns) {
+  handoff_timeout_ = 2s;
+  port_wait_ = 120s;
+  const Node a = start<Room>("a", 1);
+  const Node b = start<Room>("b", 1);
+  desk_.open = true;
+  auto reply = ask<Keep>(b);
+  const ReplyPort<int> port = desk_.port.get_future().get();
+  lobby(b).ask(Arm{}, 60s).value();
   ASSERT_TRUE(
       eventually([&a] { return a.entity("$node", "").ask<void>("order", MoveToB{}).has_value(); }));
   ASSERT_TRUE(eventually([this] { return desk_.move_refused.load(); }));
