@@ -100,13 +100,22 @@ void Turns::submit(Turn& turn, TurnResult& result) {
   if (context_.config.test != nullptr) note_for_test(turn, result);
   if (turn.shard->watched != nullptr && has_run(*result.outcome))
     turn.shard->watched->on_event(*turn.shard, turn.cell->id(), watched_event(turn, result));
-  if (turn.durable && has_run(*result.outcome)) parts_.table.durable()->commit(turn, result);
+  // A turn that never started has left the object as it was, so the next one can save for these.
+  std::vector<Changes::Reply> unsaved;
+  if (turn.durable && has_run(*result.outcome)) {
+    parts_.table.durable()->commit(turn, result);
+  } else if (turn.durable && !turn.durable->stale && result.outcome != TurnOutcome::inactive) {
+    unsaved.swap(turn.durable->late_replies);
+  }
   if (turn.keeps && turn.kind == Turn::Kind::activate) {
     loaded(work, *result.outcome, result.error);
   } else if (has_run(*result.outcome)) {
     ran(work, turn, result);
   } else {
     did_not_run(work, turn, *result.outcome, result.error);
+    for (Changes::Reply& late : unsaved)
+      parts_.table.durable()->save_before(
+          *work.shard, {std::string(work.cell->id()), turn.durable->activation}, std::move(late));
   }
   const EntityState& state = work.state;
   const bool draining = work.shard->draining();
