@@ -81,6 +81,10 @@ class Office(Cluster):
             async def schedule(self, kind: str, after: float, takes: float):
                 getattr(self.ctx, f"set_{kind}")("chore", after, "chore", takes)
 
+            async def tell_chore(self, after: float, takes: float):
+                own = self.ctx.entity("desk", self.ctx.id)
+                asyncio.get_running_loop().call_later(after, own.tell, "chore", takes)
+
             async def chore(self, seconds: float):
                 await asyncio.sleep(seconds)
                 self.state += 1
@@ -281,6 +285,17 @@ def test_a_stop_starts_no_timer_that_it_would_have_to_cut(office, how, kind, aft
     office.desk.ask("schedule", {"kind": kind, "after": after, "takes": 11})
     ask = office.keep_port("tell_self_after", after + 0.5)
     office.disturb(how, 16)
+    assert ask.result(PATIENCE) == 1
+
+
+@FULL
+@pytest.mark.parametrize("office", ["--leave-timeout=12s"], indirect=True)
+def test_a_timer_passes_a_slow_tell_that_waits_for_the_next_host(office):
+    office.bring_up(NEVER)
+    office.desk.ask("chore", 9, timeout=PATIENCE)
+    office.desk.ask("tell_chore", {"after": 2, "takes": 9})
+    ask = office.keep_port("sleep", 3)
+    office.stop_a()
     assert ask.result(PATIENCE) == 1
 
 

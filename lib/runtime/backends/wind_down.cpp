@@ -145,7 +145,8 @@ bool WindDown::admits_while_holding(Work& work, Letter& letter) {
   if (next == nullptr &&
       (letter.may_keep_port() || ports.any(work.shard->key(), work.cell->id()))) {
     next = next_for_ports(work, ports, callbacks_may_ask_);
-    if (next == &letter) return letter.may_keep_port() || letter.is_timer_or_reminder();
+    if (next == &letter && !letter.may_keep_port()) next = next_timer(work, ports);
+    if (next == &letter) return true;
   }
   if (next == nullptr || next == work.mailbox.front()) return false;
   const auto is_other = [next](const Letter& one) { return &one != next; };

@@ -188,6 +188,7 @@ bool DrainDeadlines::expire(EntityShard& shard) const {
   if (now < due(shard)) return false;
   const Duration timeout = context_.config.handoff_timeout;
   if (forced_from_ == kNever && !shard.backend->host_leaves(shard) && can_go_back(shard)) {
+    // Even a stuck handler stays meanwhile, because ending it would cost the shard all its ports.
     if (const Call* const call = oldest_declared_port(shard)) {
       progress.put_off = still_owes(shard, *call);
       progress.advanced = now;

@@ -112,6 +112,13 @@ Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_po
   return nullptr;
 }
 
+Letter* next_timer(const Work& work, const KeptPorts& ports) {
+  for (Letter& letter : work.mailbox) {
+    if (letter.is_timer_or_reminder() && ends_in_time(work, letter, ports)) return &letter;
+  }
+  return nullptr;
+}
+
 bool serve_callbacks(EntityTable& table, EntityShard& shard, const KeptPorts& ports) {
   const std::vector<const Call*> awaited = ports.awaited_in(shard.key());
   if (awaited.empty()) return false;

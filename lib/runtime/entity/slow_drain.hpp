@@ -35,6 +35,8 @@ void serve_needed(EntityTable& table, EntityShard& shard);
 // the holder, or the ask of a callback. Returns the first such message, or an earlier one from its
 // sender, or null. That may pass the messages before it, because they have other senders.
 Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_port);
+// The first timer or reminder that can end before a stop would cut it, or null.
+Letter* next_timer(const Work& work, const KeptPorts& ports);
 // Returns whether the drain waits for a kept port, and then runs those messages.
 bool serve_callbacks(EntityTable& table, EntityShard& shard, const KeptPorts& ports);
 
