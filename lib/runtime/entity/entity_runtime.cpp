@@ -28,7 +28,10 @@ bool EntityRuntime::keep_alive(EntityShard& shard, std::string_view id) {
 void EntityRuntime::request_save(EntityShard& shard, const Cell& cell) {
   if (shard.kind.durable == nullptr) return;
   shard.kind.methods.sends_between_turns = true;
-  if (shard.draining() &&
+  // A thread can answer a port before the node learns that its handler has kept it.
+  const bool may_keep = shard.local() && cell.work != nullptr && !cell.work->turns.empty() &&
+                        cell.work->turns.front()->kind == Turn::Kind::invoke;
+  if (shard.draining() && !may_keep &&
       !calls.kept_ports().keep_active(shard.key(), cell.id(), shard.backend->port_limits(cell)))
     return;  // its deactivation saves it
   admission.post(shard, {{}, cell.id(), kSaveMethod, {}}, 0);

@@ -1,6 +1,7 @@
 // A leave first finishes the work that would fail once the node's entities have moved.
 #include <gtest/gtest.h>
 
+#include <shardbus/control.hpp>
 #include <shardbus/define.hpp>
 #include <shardbus/port_wait.hpp>
 #include <shardbus/store.hpp>
@@ -20,7 +21,7 @@ struct Desk {
   std::atomic<bool> booking = false, open = false, move_refused = false;
 };
 
-struct MoveToB {
+struct Move {
   std::string order = "move", type = "room", node = "b";
   std::uint32_t shard = 0;
   MSGPACK_DEFINE_MAP(order, type, node, shard)
@@ -78,6 +79,31 @@ struct Canary : Room {
     }
     co_return total;
   }
+};
+
+// Answers in turn from a thread of its own, a timer and a reminder.
+struct Batch {
+  static constexpr auto kDefinition =
+      define("room", method<Keep, int>("keep"), method<Clean, int>("clean"));
+
+  explicit Batch(Desk* /*shared*/) {}
+  void handle(const Keep& /*message*/, Context& context, const ReplyPort<int>& port) {
+    if (++state % 3 == 0) {
+      thread = std::jthread([port, count = state] { (void)port.answer(count); });
+      return;
+    }
+    waiting = port;
+    state % 3 == 1 ? context.set_timer("flush", 1ms, "clean", Clean{})
+                   : context.set_reminder("flush", 1ms, "clean", Clean{});
+  }
+  int handle(const Clean& /*message*/) {
+    if (const auto port = std::exchange(waiting, {})) port->answer(state).check();
+    return state;
+  }
+
+  int state = 0;
+  std::optional<ReplyPort<int>> waiting;
+  std::jthread thread;
 };
 
 // The parameter is the number of handler threads.
@@ -159,7 +185,7 @@ TEST_P(WindDown, AMoveSparesAPortForTheDeclaredTime) {
   const ReplyPort<int> port = desk_.port.get_future().get();
   lobby(b).ask(Clean{}, 60s).value();
   ASSERT_TRUE(
-      eventually([&a] { return a.entity("$node", "").ask<void>("order", MoveToB{}).has_value(); }));
+      eventually([&a] { return a.entity("$node", "").ask<void>("order", Move{}).has_value(); }));
   ASSERT_TRUE(eventually([this] { return desk_.move_refused.load(); }));
   port.answer(7).check();
   EXPECT_EQ(reply.get().value(), 7);
@@ -175,10 +201,35 @@ TEST_P(WindDown, AMoveAlsoSparesThePortWhileATimerRuns) {
   const ReplyPort<int> port = desk_.port.get_future().get();
   lobby(b).ask(Arm{}, 60s).value();
   ASSERT_TRUE(
-      eventually([&a] { return a.entity("$node", "").ask<void>("order", MoveToB{}).has_value(); }));
+      eventually([&a] { return a.entity("$node", "").ask<void>("order", Move{}).has_value(); }));
   ASSERT_TRUE(eventually([this] { return desk_.move_refused.load(); }));
   port.answer(7).check();
   EXPECT_EQ(reply.get().value(), 7);
+}
+
+TEST_P(WindDown, NoKeptPortFailsWhileTheShardMovesBackAndForth) {
+  port_wait_ = 120s;
+  Node a = start<Batch>("a", 1);
+  const Node b = start<Batch>("b", 1);
+  std::vector<std::jthread> callers(kRooms);
+  for (int id = 0; std::jthread & caller : callers) {
+    caller =
+        std::jthread([room = b.entity<Batch>(std::to_string(id++))](const std::stop_token& stop) {
+          for (int count = 1; !stop.stop_requested(); ++count) {
+            const Result<int> reply = room.ask(Keep{}, 120s);
+            ASSERT_TRUE(reply.has_value()) << reply.error().message();
+            ASSERT_EQ(*reply, count);
+          }
+        });
+  }
+  for (int move = 0; move < 20; ++move) {
+    const std::string to = move % 2 == 0 ? "b" : "a";
+    ASSERT_TRUE(eventually(
+        [&] { return a.entity("$node", "").ask<void>("order", Move{.node = to}).has_value(); }));
+    ASSERT_TRUE(eventually([&] { return a.control().owner_for("room", "0").value().owner == to; }));
+    for (int i = 0; i < 6; ++i) lobby(b).ask(Keep{}, 120s).value();
+  }
+  EXPECT_EQ(a.leave(120s).text(), "");
 }
 
 TEST_P(WindDown, ALateReplyDoesNotFailWithARejectionThatWasQueued) {
