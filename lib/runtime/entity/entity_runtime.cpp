@@ -29,7 +29,7 @@ void EntityRuntime::request_save(EntityShard& shard, const Cell& cell) {
   if (shard.kind.durable == nullptr) return;
   shard.kind.methods.sends_between_turns = true;
   // A thread can answer a port before the node learns that its handler has kept it.
-  const bool may_keep = shard.local() && cell.work != nullptr && !cell.work->turns.empty() &&
+  const bool may_keep = cell.work != nullptr && !cell.work->turns.empty() &&
                         cell.work->turns.front()->kind == Turn::Kind::invoke;
   if (shard.draining() && !may_keep &&
       !calls.kept_ports().keep_active(shard.key(), cell.id(), shard.backend->port_limits(cell)))
