@@ -41,7 +41,7 @@ class Hotel(Cluster):
                 return 1
 
             async def renovate(self):
-                return await self.clean(11.5)  # two fit into 24 s, but not with the handoff
+                return await self.clean(10)
 
             async def promise(self, reply: shardbus.ReplyPort):
                 asyncio.get_running_loop().call_later(1, reply.send, 1)
@@ -263,7 +263,9 @@ def test_no_handler_starts_that_the_deadline_would_cut(hotel):
     hotel.bring_up("ab")
     idle, busy, *_ = hotel.rooms_of_a()
     busy.ask("renovate", timeout=PATIENCE)
-    asks = [busy.ask_future("renovate", timeout=PATIENCE) for _ in range(2)]
+    # The stop would cut the second after 21 s. Its next host has from about 12 s until 24 s.
+    asks = [busy.ask_future("clean", {"seconds": 11.7}, timeout=PATIENCE),
+            busy.ask_future("renovate", timeout=PATIENCE)]
     stop_beside_an_idle_poll(hotel, idle)
     assert [ask.result() for ask in asks] == [1, 1]
 
