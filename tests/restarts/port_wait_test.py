@@ -3,6 +3,7 @@
 import asyncio
 import queue
 import threading
+import time
 from concurrent.futures import wait
 
 import pytest
@@ -164,6 +165,18 @@ def test_a_stop_leaves_polls_to_the_hook_after_the_declared_time(office, port_wa
     assert poll.result(PATIENCE) == 1
 
 
+@EVERY_WAY
+@pytest.mark.parametrize("port_wait", [None, NEVER])
+@pytest.mark.parametrize("method", ["tell_self", pytest.param("echo", marks=FULL)])
+def test_a_move_may_begin_during_the_first_handler_that_keeps_a_port(office, how, method,
+                                                                     port_wait):
+    office.bring_up(port_wait)
+    ask = office.desk.ask_future("promise_slowly", method, timeout=30)
+    office.ports.get(timeout=PATIENCE)
+    office.disturb(how)
+    assert ask.result() == 1
+
+
 def test_a_move_is_refused_until_a_slow_port_is_answered(office):
     office.bring_up(NEVER)
     ask = office.keep_port("hand_out")
@@ -290,13 +303,47 @@ def test_a_stop_starts_no_timer_that_it_would_have_to_cut(office, how, kind, aft
 
 @FULL
 @pytest.mark.parametrize("office", ["--leave-timeout=12s"], indirect=True)
-def test_a_timer_passes_a_slow_tell_that_waits_for_the_next_host(office):
+@pytest.mark.parametrize("after", [3, 7])
+def test_a_timer_passes_a_slow_tell_that_waits_for_the_next_host(office, after):
     office.bring_up(NEVER)
     office.desk.ask("chore", 9, timeout=PATIENCE)
     office.desk.ask("tell_chore", {"after": 2, "takes": 9})
-    ask = office.keep_port("sleep", 3)
+    ask = office.keep_port("sleep", after)
     office.stop_a()
     assert ask.result(PATIENCE) == 1
+
+
+@pytest.mark.parametrize("office", ["--handoff-timeout=600s"], indirect=True)
+def test_a_save_that_a_move_has_made_needless_does_not_activate_the_entity(office):
+    @shardbus.host("desk", shards=4, persistence="state", port_wait=0)
+    class Desk:
+        reply = None
+
+        def __init__(self, ctx):
+            activated.append(ctx.id)
+
+        def keep(self, reply: shardbus.ReplyPort):
+            self.reply = reply
+
+        def save(self):
+            if self.reply:
+                thread, self.reply = threading.Thread(target=self.reply.send, args=[7]), None
+                thread.start()
+                office.ports.put(None)
+                time.sleep(2)  # the move begins meanwhile
+            return 0
+
+        def load(self, state):
+            pass
+
+    activated, office.desk_type = [], lambda _: Desk
+    office.bring_up(0)
+    ask = office.desk.ask_future("keep", timeout=PATIENCE)
+    office.ports.get(timeout=PATIENCE)
+    office.disturb("move")
+    assert ask.result() == 7
+    office["a"].client.entity("desk", office.name).passivate()  # follows what the move forwarded
+    assert activated == [office.name]
 
 
 def test_the_last_node_reports_no_timer_as_a_dropped_tell(office):

@@ -87,8 +87,13 @@ void RemoteBackend::start(const std::shared_ptr<Turn>& turn) {
 // An interrupted activation would skip the reentrant calls that its handlers are waiting for.
 // The worker would also skip the saves that the replies through kept ports wait for.
 void RemoteBackend::cancel(Cell& cell) {
-  const EntityKind& kind = cell.work->shard->kind;
-  if (!kind.overlaps && !kind.methods.keep_ports) by_turn_.cancel(cell, false);
+  const EntityShard& shard = *cell.work->shard;
+  const EntityKind& kind = shard.kind;
+  // Any handler may be the first to keep a port. Turns with a slot are recalled if they take long.
+  const bool may_keep_port = kind.durable != nullptr && shard.mode == EntityShard::Mode::moving &&
+                             cell.work->turns.front()->claim.host != nullptr &&
+                             port_wait(shard, cell) != Duration::zero();
+  if (!kind.overlaps && !kind.methods.keep_ports && !may_keep_port) by_turn_.cancel(cell, false);
 }
 
 void RemoteBackend::forget(Cell& cell) {

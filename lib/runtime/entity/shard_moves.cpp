@@ -187,7 +187,8 @@ StoppedShard ShardMoves::vacate(EntityShard& shard) {
         parts_.turns.refuse(std::move(letter), Errc::stale_owner, "the shard moved on");
         continue;
       }
-      if (letter->progress.tick == 0 && !letter->expired(context_.now)) {
+      if (letter->progress.tick == 0 && !letter->is_save_request() &&
+          !letter->expired(context_.now)) {
         stopped.unstarted.push_back(letter->kept.parked(type.name));
       }
       parts_.table.recycle(std::move(letter));
@@ -353,11 +354,11 @@ void ShardMoves::refuse_queued(EntityShard& shard, std::string_view why) {
       hosted ? Status(Errc::stale_owner, std::string(why)) : no_worker_hosts(shard.kind.info->name);
   for (Cell* const cell : cells_of(shard)) {
     if (cell->work == nullptr) continue;
-    parts_.faults.lose_tells(cell->work->mailbox);
-    if (parts_.deadlines.out_of_time()) count_cut_asks(shard, cell->work->mailbox);
-    for (Letters letters = std::move(cell->work->mailbox); !letters.empty();) {
-      parts_.turns.refuse(letters.pop(), ReplyView::of(error));
-    }
+    // A request to save has no sender, and a kept port may still need it.
+    Letters letters = cell->work->mailbox.take_if(std::not_fn(&Letter::is_save_request));
+    parts_.faults.lose_tells(letters);
+    if (parts_.deadlines.out_of_time()) count_cut_asks(shard, letters);
+    while (!letters.empty()) parts_.turns.refuse(letters.pop(), ReplyView::of(error));
   }
 }
 

@@ -106,7 +106,9 @@ Letter* next_for_ports(const Work& work, const KeptPorts& ports, bool may_add_po
     const auto own = std::ranges::find_if(
         seen, [from](const Sent& one) { return one.from.empty() || one.from == from; });
     Letter* const first = own->from.empty() ? seen.front().letter : own->letter;
-    if (may_add_port || !first->may_keep_port()) return first;
+    const bool would_be_cut =
+        has_port && work.cell->phase() == core::Phase::active && !ends_in_time(work, *first, ports);
+    if (!would_be_cut && (may_add_port || !first->may_keep_port())) return first;
     --left;
   }
   return nullptr;

@@ -220,7 +220,12 @@ void Turns::deactivated(Work& work, Turn& turn, TurnResult& result) {
   }
   if (result.saved) result.saved = shard.carried.restored(cell.id(), std::move(result.saved));
   parts_.activations.end(shard, cell, turn.reason);
-  if (turn.reason == StopReason::moved) work.state.set_saved(std::move(result.saved));
+  if (turn.reason == StopReason::moved) {
+    work.state.set_saved(std::move(result.saved));
+    // This turn has saved it, so these would only activate it again.
+    Letters saves = work.mailbox.take_if(std::mem_fn(&Letter::is_save_request));
+    while (!saves.empty()) parts_.table.recycle(saves.pop());
+  }
   work.state.set_has_timers(parts_.activations.timers().has_any(shard.key(), cell.id()));
   if (shard.active < shard.progress.fewest_active) {
     shard.progress.fewest_active = shard.active;
