@@ -21,6 +21,78 @@ EVERY_WAY = pytest.mark.parametrize(("office", "how"), [
     (f"--leave-timeout={NEVER}s", "worker")], indirect=["office"])
 
 
+class DeskHandlers:
+    def __init__(self, ctx):
+        self.ctx, self.polls, self.sleepers = ctx, [], []
+
+    async def count(self):
+        self.state += 1
+        return self.state
+
+    async def hand_out(self, reply: shardbus.ReplyPort):
+        self.ports.put(reply)
+
+    async def promise(self, reply: shardbus.ReplyPort):
+        asyncio.get_running_loop().call_later(3, reply.send, 1)
+
+    async def promise_slowly(self, how: str, reply: shardbus.ReplyPort):
+        self.ports.put(None)
+        await asyncio.sleep(1)
+        await getattr(self, how)(reply)
+
+    async def echo(self, reply: shardbus.ReplyPort):
+        asyncio.get_running_loop().call_later(0.1, reply.send, 1)
+
+    async def delegate(self, to: str, reply: shardbus.ReplyPort):
+        async def ask_later():
+            await asyncio.sleep(1)
+            reply.send(await self.ctx.entity("desk", to).ask_async("echo", timeout=NEVER))
+
+        self.task = asyncio.create_task(ask_later())
+
+    async def tell_self(self, reply: shardbus.ReplyPort):
+        await self.tell_self_after(1, reply)
+
+    async def tell_self_after(self, seconds: float, reply: shardbus.ReplyPort):
+        self.sleepers.append(reply)
+        own = self.ctx.entity("desk", self.ctx.id)
+        asyncio.get_running_loop().call_later(seconds, own.tell, "wake")
+
+    async def sleep(self, seconds: float, reply: shardbus.ReplyPort):
+        self.sleepers.append(reply)
+        self.ctx.set_timer(str(id(reply)), seconds, "wake")
+
+    async def remind(self, seconds: float, reply: shardbus.ReplyPort):
+        self.sleepers.append(reply)
+        self.ctx.set_reminder(str(id(reply)), seconds, "wake")
+
+    async def schedule(self, kind: str, after: float, takes: float):
+        getattr(self.ctx, f"set_{kind}")("chore", after, "chore", takes)
+
+    async def tell_chore(self, after: float, takes: float):
+        own = self.ctx.entity("desk", self.ctx.id)
+        asyncio.get_running_loop().call_later(after, own.tell, "chore", takes)
+
+    async def chore(self, seconds: float):
+        await asyncio.sleep(seconds)
+        self.state += 1
+
+    async def wake(self):
+        self.sleepers.pop(0).send(1)
+
+    async def publish(self):
+        while self.polls:
+            self.polls.pop().send(1)
+
+    async def poll(self, reply: shardbus.ReplyPort):
+        self.polls.append(reply)
+
+    @shardbus.on_deactivate
+    async def answer_polls(self, reason):
+        await self.publish()
+        self.sleepers.clear()
+
+
 class Office(Cluster):
     """Its desks answer `poll` in their hook, and leave the ports of `hand_out` to the test."""
 
@@ -29,81 +101,10 @@ class Office(Cluster):
         self.ports = queue.Queue()
 
     def desk_type(self, port_wait, **options):
-        ports = self.ports
-
         @shardbus.define("desk", shards=4, port_wait=port_wait, **options)
-        class Desk:
+        class Desk(DeskHandlers):
             state: int
-
-            def __init__(self, ctx):
-                self.ctx, self.polls, self.sleepers = ctx, [], []
-
-            async def count(self):
-                self.state += 1
-                return self.state
-
-            async def hand_out(self, reply: shardbus.ReplyPort):
-                ports.put(reply)
-
-            async def promise(self, reply: shardbus.ReplyPort):
-                asyncio.get_running_loop().call_later(3, reply.send, 1)
-
-            async def promise_slowly(self, how: str, reply: shardbus.ReplyPort):
-                ports.put(None)
-                await asyncio.sleep(1)
-                await getattr(self, how)(reply)
-
-            async def echo(self, reply: shardbus.ReplyPort):
-                asyncio.get_running_loop().call_later(0.1, reply.send, 1)
-
-            async def delegate(self, to: str, reply: shardbus.ReplyPort):
-                async def ask_later():
-                    await asyncio.sleep(1)
-                    reply.send(await self.ctx.entity("desk", to).ask_async("echo", timeout=NEVER))
-
-                self.task = asyncio.create_task(ask_later())
-
-            async def tell_self(self, reply: shardbus.ReplyPort):
-                await self.tell_self_after(1, reply)
-
-            async def tell_self_after(self, seconds: float, reply: shardbus.ReplyPort):
-                self.sleepers.append(reply)
-                own = self.ctx.entity("desk", self.ctx.id)
-                asyncio.get_running_loop().call_later(seconds, own.tell, "wake")
-
-            async def sleep(self, seconds: float, reply: shardbus.ReplyPort):
-                self.sleepers.append(reply)
-                self.ctx.set_timer(str(id(reply)), seconds, "wake")
-
-            async def remind(self, seconds: float, reply: shardbus.ReplyPort):
-                self.sleepers.append(reply)
-                self.ctx.set_reminder(str(id(reply)), seconds, "wake")
-
-            async def schedule(self, kind: str, after: float, takes: float):
-                getattr(self.ctx, f"set_{kind}")("chore", after, "chore", takes)
-
-            async def tell_chore(self, after: float, takes: float):
-                own = self.ctx.entity("desk", self.ctx.id)
-                asyncio.get_running_loop().call_later(after, own.tell, "chore", takes)
-
-            async def chore(self, seconds: float):
-                await asyncio.sleep(seconds)
-                self.state += 1
-
-            async def wake(self):
-                self.sleepers.pop(0).send(1)
-
-            async def publish(self):
-                while self.polls:
-                    self.polls.pop().send(1)
-
-            async def poll(self, reply: shardbus.ReplyPort):
-                self.polls.append(reply)
-
-            @shardbus.on_deactivate
-            async def answer_polls(self, reason):
-                await self.publish()
-                self.sleepers.clear()
+            ports = self.ports
 
         return Desk
 
