@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 import pytest
+from cluster import patiently
 from daemons import BIN, SLOWER, SOURCE, Daemon, Process, ctl, ctl_json, environment, free_port
 from reader import Reader
 from waiting import wait_until
@@ -111,7 +112,7 @@ def check_durable_entity(text, folder):
             with subprocess.Popen([sys.executable, "-B", "-c", code], cwd=folder,
                                   env=variables) as worker:
                 try:
-                    control = [BIN / "shardbusctl", "--node", address]
+                    control = [BIN / "shardbusctl", *patiently(("--node", address))]
                     run([*control, "wait", "--type", "wallet"], folder)
                     assert run([*control, "ask", "wallet", "ann", "add", "5"], folder) == total
                     refusal = run(["curl", "-si", f"http://{gateway}/v1/wallet/ann/add",
