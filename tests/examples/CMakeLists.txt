@@ -6,6 +6,7 @@ if(SHARDBUS_BUILD_EXAMPLES)
                        NEEDS example_counter example_wallet example_host example_telemetry)
   shardbus_python_test(examples larger SCRIPT examples_test.py ARGS -m full FULL
                        NEEDS example_chat_room example_shop example_bank example_telemetry)
+  shardbus_python_test(examples job_queue SCRIPT job_queue_test.py)
   add_executable(telemetry_test ${PROJECT_SOURCE_DIR}/examples/telemetry/telemetry_test.cpp)
   target_link_libraries(telemetry_test PRIVATE shardbus::shardbus shardbus_flags GTest::gtest_main)
   shardbus_compile_as_test(telemetry_test)
