@@ -22,12 +22,17 @@ using shardbus::Result;
 
 struct Get {};
 struct Hold {};
+struct Release {};
 
 struct Tally {
   int handle(const int& amount) { return total += amount; }
   [[nodiscard]] int handle(const Get& /*message*/) const { return total; }
   void handle(const Hold& /*message*/, shardbus::ReplyPort<int> port) {
     held.push_back(std::move(port));
+  }
+  int handle(const Release& /*message*/) {
+    for (auto& port : held) EXPECT_TRUE(port.answer(total).ok());
+    return static_cast<int>(held.size());
   }
 
   int total = 0;
@@ -36,7 +41,8 @@ struct Tally {
 
 struct Asio : testing::Test {
   Asio() {
-    cluster.host<Tally>("tally", on<int>("add"), on<Get>("get").read_only(), on<Hold>("hold"));
+    cluster.host<Tally>("tally", on<int>("add"), on<Get>("get").read_only(), on<Hold>("hold"),
+                        on<Release>("release"));
   }
 
   // A handler that can only be moved.
@@ -111,9 +117,20 @@ TEST_F(Asio, ACancellationEndsAnAsk) {
 }
 
 TEST_F(Asio, ATotalCancellationIsIgnoredAndTheLoopWaits) {
-  async_ask<int>(tally, "hold", Hold{}, 50ms, token());
+  async_ask<int>(tally, "hold", Hold{}, 60s, token());
   cancel.emit(asio::cancellation_type::total);
-  expect_outcome(Errc::timeout);
+  io.poll();
+  EXPECT_FALSE(io.stopped());
+  EXPECT_EQ(tally.ask<int>("release", Release{}).value(), 1);
+  expect_outcome(Errc::ok);
+}
+
+TEST_F(Asio, ADeadlineEndsAnAsk) {
+  async_ask<int>(tally, "hold", Hold{}, 50ms, token());
+  io.run();
+  ASSERT_EQ(outcomes.size(), 1U);
+  // The code says whether the handler had started by then.
+  EXPECT_TRUE(outcomes[0] == Errc::timeout || outcomes[0] == Errc::expired) << outcomes[0];
 }
 
 TEST_F(Asio, ACancellationEndsAWatch) {
