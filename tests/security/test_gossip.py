@@ -228,8 +228,10 @@ def test_a_subscriber_with_zmtp_heartbeats_may_flood_and_reset(rig):
 
 def test_subscriptions_without_a_node_key_cost_nothing(rig, tmp_path):
     keys = Keys(tmp_path)
-    env = environment()  # The address sanitizer's quarantine alone would exceed the limit below.
-    env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0"
+    # The address sanitizer's quarantine and fake stacks alone would exceed the limit below.
+    env = environment()
+    env["ASAN_OPTIONS"] = (env.get("ASAN_OPTIONS", "")
+                           + ":quarantine_size_mb=0:detect_stack_use_after_return=0")
     node = rig.node("a", *keys.options(), env=env)
     gossip, source = node.fields["gossip"], random.Random(39)
     topics = [source.randbytes(60) for _ in range(100_000)]
