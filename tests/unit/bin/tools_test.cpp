@@ -42,7 +42,9 @@ using shardbus_tools::parse_duration;
 using testing::HasSubstr;
 
 TEST(ProcessTest, SaysWhenAProcessStandsStill) {
-  const shardbus_tools::Process process({"/bin/sleep", "60"});
+  // ThreadSanitizer gives a forked child a second thread, whose end at exec can undo a stop.
+  shardbus_tools::Process process({"/bin/sh", "-c", "echo started; exec sleep 60"});
+  ASSERT_EQ(process.read_line(std::chrono::steady_clock::now() + milliseconds(10'000)), "started");
   EXPECT_FALSE(shardbus_tools::wait_stopped(process.pid(), milliseconds(1)));
   process.signal(SIGSTOP);
   EXPECT_TRUE(shardbus_tools::wait_stopped(process.pid(), milliseconds(10'000)));
