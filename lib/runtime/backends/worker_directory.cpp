@@ -165,7 +165,7 @@ void WorkerDirectory::withdraw_types(Worker& worker, bool finished) {
     TypeInfo& type = catalog_.at(index);
     std::erase(hosts_[index], &worker);
     count_workers(index);
-    if (!finished && worker.activations > 0 && !node_leaves_ && !type.owned_elsewhere) continue;
+    if (!finished && worker.activations > 0 && !context_.leaving && !type.owned_elsewhere) continue;
     const auto may_return = [index](const auto& one) {
       return one.second.awaited && one.second.last_of.contains(index);
     };
@@ -202,7 +202,7 @@ Time WorkerDirectory::next_deadline() const {
 }
 
 void WorkerDirectory::begin_leave() {
-  node_leaves_ = true;
+  context_.leaving = true;
   for (auto& [session, worker] : workers_) {
     if (worker.leaving) withdraw_types(worker, false);
   }
@@ -287,7 +287,7 @@ wire::StopLosses WorkerDirectory::losses_of(const Worker& worker) {
     const TypeInfo& type = catalog_.at(index);
     if (!lacks_host(type)) continue;
     if (worker.cut_backlog) losses.tells += remains.tells;
-    if (!node_leaves_ && remains.states > 0) losses.states[type.name] += remains.states;
+    if (!context_.leaving && remains.states > 0) losses.states[type.name] += remains.states;
   }
   return losses;
 }
@@ -302,7 +302,7 @@ void WorkerDirectory::say_goodbye_if_done(Worker& worker) {
   worker.drops.flush(sessions_, worker.session);
   FrontSession* const session = sessions_.find(worker.session);
   const auto has_no_other_host = [this](const auto& offer) {
-    return node_leaves_ && !catalog_.hosted_elsewhere(offer.second.name);
+    return context_.leaving && !catalog_.hosted_elsewhere(offer.second.name);
   };
   if (!worker.stops && session != nullptr && session->close)
     return sessions_.drain(*session, std::ranges::any_of(worker.offers, has_no_other_host));

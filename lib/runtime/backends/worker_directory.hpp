@@ -36,7 +36,7 @@ class WorkerDirectory {
   [[nodiscard]] Worker* find(std::uint64_t session);
   [[nodiscard]] std::map<std::uint64_t, Worker>& all() { return workers_; }
   [[nodiscard]] WorkerActivations& activations() { return activations_; }
-  [[nodiscard]] bool node_leaves() const { return node_leaves_; }
+  [[nodiscard]] bool node_leaves() const { return context_.leaving; }
   [[nodiscard]] std::vector<Worker*> hosts_of(const TypeInfo& type);
   // Whether this process runs the type, or a worker that has not asked to stop.
   [[nodiscard]] bool has_staying_host(const TypeInfo& type);
@@ -94,7 +94,6 @@ class WorkerDirectory {
   std::map<std::uint32_t, std::vector<Worker*>> hosts_;  // by type, in order of arrival
   std::unordered_map<std::uint64_t, Worker*> assigned_;
   WorkerActivations activations_;
-  bool node_leaves_ = false;
 };
 
 inline constexpr std::string_view kStateTooLargeForWorker =

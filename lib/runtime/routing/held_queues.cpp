@@ -120,25 +120,29 @@ void HeldQueues::adopt(Type& type, HeldMessages queue) {
 // What is told of an end may come back with a new message at once: first everything is taken out.
 void HeldQueues::expire_held() {
   std::vector<HeldMessage> over;
-  const auto take = [&](HeldMessages& queue, bool keeps_tells, bool durable) {
-    const Duration longer = durable ? context_.config.durable_tell_wait : Duration{};
+  const auto take = [&](HeldMessages& queue, const std::string& type, bool keeps_tells) {
+    if (queue.empty()) return;
+    const Duration longer = was_durable(type) ? context_.config.durable_tell_wait : Duration{};
+    const bool has_host = shards_.has_host(type);
     std::erase_if(queue, [&](HeldMessage& held) {
       if (keeps_tells && held.slot == 0) held.until = context_.now + context_.config.held_wait;
       const bool ended = held.slot != 0 && asks_.slots().find(held.slot) == nullptr;
-      if (!ended && held.until > context_.now - (held.slot == 0 ? longer : Duration{}))
-        return false;
+      const bool awaits_placement = has_host && held.ends_in == Errc::no_such_type;
+      const Duration grace = (held.slot == 0 ? longer : Duration{}) +
+                             (awaits_placement ? context_.config.held_wait : Duration{});
+      if (!ended && held.until > context_.now - grace) return false;
+      if (awaits_placement) held.ends_in = Errc::expired;
       took_out(held);
       over.push_back(std::move(held));
       return true;
     });
   };
-  for (auto& [name, queue] : unknown_) take(queue, false, !queue.empty() && was_durable(name));
+  for (auto& [name, queue] : unknown_) take(queue, name, false);
   std::erase_if(unknown_, [](const auto& entry) { return entry.second.empty(); });
   for (Type& type : shards_.types()) {
     for (Shard& shard : type.shards) {
       // A fence waits behind all earlier messages, however long those take.
-      if (!shard.held.empty())
-        take(shard.held, shard.route.fence_id() != 0, was_durable(type.name));
+      take(shard.held, type.name, shard.route.fence_id() != 0);
     }
   }
   end(over);

@@ -49,6 +49,12 @@ Errc ShardTable::ends_in(const Type& type, const Shard& shard) const {
   return owned ? Errc::expired : Errc::no_such_type;
 }
 
+bool ShardTable::has_host(std::string_view type) const {
+  const TypeInfo* const own = catalog_.find(type);
+  return (own != nullptr && own->hosted() && !own->refused && !context_.leaving) ||
+         catalog_.hosted_elsewhere(type);
+}
+
 // What an older coordinator ordered and did not happen yet must not happen under a newer one.
 void ShardTable::note_term(Term term) {
   if (term <= highest_term_) return;

@@ -77,6 +77,8 @@ class ShardTable {
   void note_term(Term term);
   // The error for a message that waits too long for this shard.
   [[nodiscard]] Errc ends_in(const Type& type, const Shard& shard) const;
+  // Whether some member could own the type's shards, although the table may not say so yet.
+  [[nodiscard]] bool has_host(std::string_view type) const;
 
   // Smart clients whose messages to a shard were proxied, with the id of the fence behind them (0:
   // none yet). The messages of all others went to the region.

@@ -146,6 +146,68 @@ TEST_F(HeldTest, DeadlineOfAHeldAskIsNotDelivered) {
   EXPECT_EQ(outcome.error, Errc::expired);
 }
 
+// The coordinator is slow, or is being replaced, when the type gets a host again.
+TEST_F(HeldTest, MessagesWaitUntilANewHostHasItsShards) {
+  std::vector<std::string> handled;
+  Outcome early, late;
+  pass(a_, [&] {
+    a_.owner("echo", kNoNode);
+    a_.ask({"echo", "id", "say", "early"}, 10s, early);
+    a_.host_type("echo", [&](const Context&) { return std::make_unique<Recorder>(handled); });
+    EXPECT_EQ(a_.plane->tell({"echo", "id", "say", "told"}), Errc::ok);
+    a_.ask({"echo", "id", "say", "late"}, 10s, late);
+  });
+  later(9s);
+  pass(a_);
+  pass(a_, [&] { a_.own("echo", 2); });
+  EXPECT_EQ(handled, (std::vector<std::string>{"early", "told", "late"}));
+  EXPECT_EQ(early.error, Errc::ok);
+  EXPECT_EQ(late.error, Errc::ok);
+}
+
+TEST_F(HeldTest, AnAskWaitsOnlyWhileAnotherMemberHasAHost) {
+  HostedType elsewhere{"echo", kShards};
+  elsewhere.hosts_elsewhere = {1};
+  Outcome outcome;
+  ask_a(outcome, "say", 60s);
+  pass(a_, [&] { a_.plane->cluster().set_known_types({elsewhere}); });
+  later(5s);
+  pass(a_);
+  EXPECT_EQ(outcome.times, 0);
+  later(1s);
+  pass(a_, [&] { a_.plane->cluster().set_known_types({}); });
+  EXPECT_EQ(outcome.error, Errc::no_such_type);
+}
+
+TEST_F(HeldTest, AHostThatGetsNoShardsIsNotReportedAsMissing) {
+  pass(a_, [&] {
+    a_.owner("echo", kNoNode);
+    a_.host("echo");
+  });
+  Outcome quick, patient;
+  ask_a(quick, "say", 1s);
+  ask_a(patient, "say", 1h);
+  for (const Duration step : std::vector<Duration>{900ms, 200ms, 40s}) {
+    later(step);
+    pass(a_);
+  }
+  EXPECT_EQ(quick.error, Errc::expired);
+  EXPECT_EQ(patient.error, Errc::expired);
+}
+
+TEST_F(HeldTest, NothingWaitsForTheHostOfALeavingNode) {
+  pass(a_, [&] {
+    a_.owner("echo", kNoNode);
+    a_.host("echo");
+    a_.plane->parts().remote.workers().begin_leave();
+  });
+  Outcome outcome;
+  ask_a(outcome, "say", 10s);
+  later(a_.plane->config().unknown_type_wait);
+  pass(a_);
+  EXPECT_EQ(outcome.error, Errc::no_such_type);
+}
+
 TEST_F(HeldTest, UnknownTypeAfterTheWait) {
   Outcome outcome;
   ask_a(outcome, "say", 5000ms);
