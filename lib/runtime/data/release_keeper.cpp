@@ -40,10 +40,12 @@ ReleaseKeeper::ReleaseKeeper(DataContext& context, Parts parts)
 
 void ReleaseKeeper::step() {
   while (parts_.catalog.has_release_news()) {
+    bool changed = false;
     for (const std::string& name : parts_.catalog.take_release_news()) {
-      apply(name);
+      changed |= apply(name);
       if (!read_failed_ && parts_.catalog.releases().at(name).awaits_read()) not_before_ = {};
     }
+    if (changed) parts_.catalog.announce();
     next_attempt_ = std::max(context_.now, not_before_);
   }
   if (next_attempt_ > context_.now) return;
@@ -56,9 +58,9 @@ void ReleaseKeeper::step() {
   if (!asking_) ask_a_peer();
 }
 
-void ReleaseKeeper::apply(const std::string& name) {
+bool ReleaseKeeper::apply(const std::string& name) {
   const TypeInfo* const known = parts_.catalog.find(name);
-  if (known == nullptr || (!known->hosted() && !known->releases->is_hosted())) return;
+  if (known == nullptr || (!known->hosted() && !known->releases->is_hosted())) return false;
   TypeInfo& type = parts_.catalog.at(known->index);
   refuse_hosts(type);
   EntityKind& kind = parts_.entities.table.kind(type);
@@ -79,7 +81,7 @@ void ReleaseKeeper::apply(const std::string& name) {
   const bool same = type.workers.history == type.releases->revision() && type.refused == withdrawn;
   type.workers.history = type.releases->revision();
   type.refused = withdrawn;
-  if (!same) parts_.catalog.announce();
+  return !same;
 }
 
 // They attached before this node had read the releases that they conflict with.

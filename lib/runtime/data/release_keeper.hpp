@@ -44,7 +44,8 @@ class ReleaseKeeper {
     std::function<void(Status)> done;
   };
 
-  void apply(const std::string& name);
+  // Returns whether the other members must hear of it.
+  bool apply(const std::string& name);
   void refuse_hosts(TypeInfo& type);
   void read();
   void confirm_inherited(const std::string& type);
