@@ -190,6 +190,9 @@ void check_authentication(Config& config) {
   // A browser sends a token only after it was refused without one.
   if (!options.http_admin_token_file.empty() && !has_token)
     report({{"http_admin_token_file", "needs http_token_file; both may name one file"}}, config);
+  if (options.http_allow_changes && options.http_admin_token_file.empty() &&
+      !was_refused(config, "http_admin_token_file"))
+    report({{"http_allow_changes", "needs http_admin_token_file"}}, config);
   // Printing must work for a user who may not read the files.
   const Action action = config.request.action;
   if (action != Action::run && action != Action::check_config) return;

@@ -61,6 +61,7 @@ shardbus::Status Observability::start_endpoint(const shardbus::Node& node,
   auto endpoint = shardbus::HttpEndpoint::start(node, std::move(http));
   if (!endpoint) return endpoint.error();
   url_ = endpoint->url();
+  endpoint->allow_changes(options.http_allow_changes);
   parts_->endpoint = std::move(*endpoint);
   if (shardbus::Status loaded = load_admin_token(options); !loaded) return loaded;
   options.node.log(shardbus::LogLevel::info, "http.started", "url=" + url_);

@@ -42,6 +42,7 @@ struct DaemonOptions {
   bool builtin_topic = false;
   TopicRetention topic{};
   shardbus::PlainPorts ports{};
+  bool http_allow_changes = false;
 };
 
 // Where an option's value lives; its type decides how the value is written. An int64_t is a

@@ -53,6 +53,8 @@ std::vector<Option> security_options() {
       {"http_admin_token_file", [](O& o) -> Field { return &o.http_admin_token_file; },
        "File with a second token, which also shows stored data in the console; empty: none.", 0,
        kPathMax, Form::file},
+      {"http_allow_changes", [](O& o) -> Field { return &o.http_allow_changes; },
+       "Let the admin token pause, skip and replay subscriptions in the console."},
       {"max_handshakes", [](O& o) -> Field { return &o.node.limits.max_handshakes; },
        "Connections before their first message; 0: no limit; auto: 1024 with node_key, else 0.", 0,
        1U << 20},

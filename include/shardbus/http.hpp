@@ -94,7 +94,7 @@ struct HttpOptions {
   std::function<GatewayStats()> gateway{};
 };
 
-// Serves /metrics, /healthz, /readyz and the read-only console of one node.
+// Serves /metrics, /healthz, /readyz and the console of one node.
 //
 // Ownership: move-only; the destructor stops it. It may outlive its node, and then answers 503.
 // Threads: has its own, which may run the node's inline handlers as any caller may. Do not destroy
@@ -118,6 +118,9 @@ class SHARDBUS_EXPORT HttpEndpoint {
   // Likewise for a second token, which admits all that the first does. Only its holders see stored
   // states, the payloads of dead letters and the texts of errors; until it is set, nobody does.
   Status set_admin_token(std::string token);
+  // Lets the holders of that token pause, resume and replay subscriptions, and retry and skip their
+  // events. Until then the endpoint is read-only. Any thread may call it.
+  void allow_changes(bool allowed);
   // Reads the TLS files again, for new connections. Errors: those of `check_tls`; the old ones
   // stay.
   Status reload_tls();

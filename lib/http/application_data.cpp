@@ -63,7 +63,7 @@ Target listing_of(const Target& request) {
 }  // namespace
 
 Json ApplicationData::entities(const Target& request) const {
-  if (access_ != Access::admin)
+  if (access_ < Access::admin)
     throw ResultError({Errc::not_authorised, "stored entities need the admin token"});
   const auto named = request.parameters.find("type");
   const std::string type = named == request.parameters.end() ? "" : named->second;
@@ -100,7 +100,7 @@ Json ApplicationData::read_store(const std::string& method, const Json& argument
 
 Json ApplicationData::failures() const {
   Json rows = node_.ask(member_, "failures").value();
-  if (access_ == Access::admin) return rows;
+  if (access_ >= Access::admin) return rows;
   for (Json& row : rows) {
     row = with_keys(row, {"type", "method", "count", "ago_ms", "latest"});
     for (Json& one : row["latest"]) one = with_keys(one, {"id", "ago_ms"});
@@ -120,7 +120,7 @@ Json ApplicationData::dead_letters(std::uint64_t after) const {
           letter, {"time_ms", "sender_type", "sender_id", "type", "id", "method", "error"}));
       after = letter.at("number");
       row["number"] = std::to_string(after);  // JavaScript would round a large one
-      if (access_ != Access::admin) continue;
+      if (access_ < Access::admin) continue;
       row["text"] = letter.at("text");
       row["payload"] = preview(letter.at("payload").get<std::string_view>(), kPayloadPreviewBytes);
     }
@@ -130,7 +130,7 @@ Json ApplicationData::dead_letters(std::uint64_t after) const {
 }
 
 Json ApplicationData::state(const std::string& type, const std::string& id) const {
-  if (access_ != Access::admin)
+  if (access_ < Access::admin)
     throw ResultError({Errc::not_authorised, "stored state needs the admin token"});
   const Json stored = read_store("store_state", {{"type", type}, {"id", id}, {"limit", 1}});
   Json out = with_keys(stored, {"revision", "state_revision", "state_version"});

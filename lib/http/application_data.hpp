@@ -8,9 +8,10 @@
 
 namespace shardbus::http {
 
-enum class Access { monitor, admin };
+// Each includes those before it.
+enum class Access { monitor, admin, change };
 
-// Gives that data only for `Access::admin`. Other callers get a fixed list of keys, so a key that
+// Gives that data from `Access::admin` on. Other callers get a fixed list of keys, so a key that
 // a later node adds is withheld too.
 //
 // Errors: a ResultError with that of the ask.

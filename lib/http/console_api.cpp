@@ -95,9 +95,10 @@ Json run_query(const NodeQueries& node, const std::string& query, const Target& 
                Access access) {
   const std::string name = parameter(request, "node").value_or("");
   if (query == "store_status") return node.store_status(name).value();
-  if (query == "access") return {{"admin", access == Access::admin}};
+  if (query == "access")
+    return {{"admin", access >= Access::admin}, {"changes", access == Access::change}};
   if (query == "subscriptions")
-    return node.ask(name, access == Access::admin ? "parked_sources" : query, nullptr).value();
+    return node.ask(name, access >= Access::admin ? "parked_sources" : query, nullptr).value();
   const ApplicationData data(node, name, access);
   if (query == "failures") return data.failures();
   if (query == "entities") return data.entities(request);
@@ -119,6 +120,24 @@ Json run_query(const NodeQueries& node, const std::string& query, const Target& 
   return node.ask(name, query, arguments_of(request)).value();
 }
 
+Json change_of(const Target& request) {
+  constexpr std::array<std::string_view, 5> kActions{"pause", "resume", "replay", "retry", "skip"};
+  const std::string action = parameter(request, "action").value_or("");
+  if (std::ranges::count(kActions, action) == 0) {
+    throw ResultError({Errc::invalid_argument, "the console has no action '" + action +
+                                                   "'; use pause, resume, replay, retry or skip"});
+  }
+  Json change = {{"action", action}};
+  for (const char* const name : {"receiver", "source", "id"}) {
+    if (const auto value = parameter(request, name)) change[name] = *value;
+  }
+  if (action == "skip") {
+    change["revision"] =
+        whole_number<std::uint64_t>("revision", parameter(request, "revision").value_or(""), 10);
+  }
+  return change;
+}
+
 int http_status_of(Errc code) {
   switch (code) {
     case Errc::invalid_argument:
@@ -137,14 +156,12 @@ int http_status_of(Errc code) {
   }
 }
 
-}  // namespace
-
-Response answer_console(const NodeQueries& node, const std::string& query, const Target& request,
-                        Access access) {
+template <class Work>
+Response outcome_of(Work work) {
   Response response{200, {}, "application/json"};
   Json body;
   try {
-    body = run_query(node, query, request, access);
+    body = work();
   } catch (const ResultError& thrown) {
     const Status& error = thrown.status();
     const std::string_view sentence = error_info(error.code()).sentence;
@@ -155,6 +172,26 @@ Response answer_console(const NodeQueries& node, const std::string& query, const
   encode_bytes(body);
   response.body = body.dump(-1, ' ', false, Json::error_handler_t::replace);
   return response;
+}
+
+}  // namespace
+
+Response answer_console(const NodeQueries& node, const std::string& query, const Target& request,
+                        Access access) {
+  return outcome_of([&] { return run_query(node, query, request, access); });
+}
+
+Response change_subscription(const NodeQueries& node, const Target& request, Access access,
+                             bool scripted) {
+  return outcome_of([&] {
+    if (access < Access::change)
+      throw ResultError({Errc::not_authorised, "a change needs the admin token"});
+    // A browser adds its stored login to the forms of any other site.
+    if (!scripted)
+      throw ResultError({Errc::not_authorised, "a change needs the header X-Requested-With"});
+    const std::string member = parameter(request, "node").value_or("");
+    return node.ask(member, "change_subscription", change_of(request)).value();
+  });
 }
 
 }  // namespace shardbus::http

@@ -1,5 +1,6 @@
 // HttpEndpoint: the paths that it serves.
 #include <algorithm>
+#include <atomic>
 #include <system_error>
 #include <utility>
 
@@ -84,23 +85,33 @@ class HttpEndpoint::Impl : public transport::OwningProcess {
   http::Server& server() { return server_; }
   http::Token& token() { return token_; }
   http::Token& admin_token() { return admin_token_; }
+  void allow_changes(bool allowed) { allows_changes_ = allowed; }
 
  private:
+  http::Access access_of(std::string_view authorization) {
+    if (!admin_token_.matches(authorization)) return http::Access::monitor;
+    return allows_changes_ ? http::Access::change : http::Access::admin;
+  }
+
   void handle(http::Exchange& exchange) {
     exchange.add_header("Content-Security-Policy",
                         "default-src 'self'; base-uri 'none'; frame-ancestors 'none'");
     const std::string_view authorization = exchange.header("Authorization").value_or("");
-    const bool admin = admin_token_.matches(authorization);
-    const bool admitted = admin || token_.admits(authorization);
-    if (exchange.method() != "GET" && exchange.method() != "HEAD")
+    const http::Access access = access_of(authorization);
+    const bool admitted = access >= http::Access::admin || token_.admits(authorization);
+    const std::string path = exchange.target().path();
+    const bool changes = admitted && allows_changes_ && exchange.method() == "POST" &&
+                         path == "/api/change_subscription";
+    const bool scripted = exchange.header("X-Requested-With").has_value();
+    if (!changes && exchange.method() != "GET" && exchange.method() != "HEAD")
       return exchange.respond(admitted ? read_only() : unauthorised());
     const bool gzip =
         exchange.header("Accept-Encoding").value_or("").find("gzip") != std::string_view::npos;
     const auto job = [=, this, waiting = exchange.shared_from_this(), mailbox = server_.mailbox()] {
       http::Response response;
       try {
-        response =
-            route(waiting->target(), admitted, admin ? http::Access::admin : http::Access::monitor);
+        response = changes ? http::change_subscription(node_, waiting->target(), access, scripted)
+                           : route(waiting->target(), admitted, access);
         if (gzip && http::gzip_in_place(response.body))
           response.headers.emplace_back("Content-Encoding", "gzip");
       } catch (const std::exception&) {
@@ -109,7 +120,6 @@ class HttpEndpoint::Impl : public transport::OwningProcess {
       mailbox->post(
           [waiting, made = std::move(response)]() mutable { waiting->respond(std::move(made)); });
     };
-    const std::string path = exchange.target().path();
     if (!(path == "/healthz" || path == "/readyz" ? health_ : plain_).submit(job))
       exchange.respond(refusal(http::Refusal::connections));
   }
@@ -139,6 +149,7 @@ class HttpEndpoint::Impl : public transport::OwningProcess {
   std::function<GatewayStats()> gateway_;
   http::Token token_;
   http::Token admin_token_{""};
+  std::atomic<bool> allows_changes_ = false;
   http::Liveness liveness_;
   http::WorkQueue plain_;
   http::WorkQueue health_;  // apart, as other requests may wait for a member that does not answer
@@ -179,6 +190,10 @@ Status HttpEndpoint::set_admin_token(std::string token) {
   if (Status valid = check_token(token); !valid) return valid;
   impl_->admin_token().replace(std::move(token));
   return {};
+}
+
+void HttpEndpoint::allow_changes(bool allowed) {
+  impl_->allow_changes(allowed);
 }
 
 HttpEndpoint::HttpEndpoint(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

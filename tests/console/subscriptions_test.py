@@ -1,4 +1,4 @@
-"""The console shows a failing subscription, and its commands work in a shell."""
+"""The console shows a failing subscription, and its buttons and commands work."""
 
 import subprocess
 from pathlib import Path
@@ -47,6 +47,46 @@ def test_parked_sources_stay_text_and_their_commands_work(browser: Browser, tmp_
             paste(node, row["Give the event up"])
         wait_for_parked(node, 1)
         assert browser.messages() == []
+
+
+def press(browser, panel, label, confirms=None):
+    """Presses the first such button, and gives the question that the browser asked, if any."""
+    browser.wait(lambda: browser.run(
+        "return [...document.querySelectorAll(arguments[0])]"
+        ".find((one) => one.textContent === arguments[1])", f"{panel} button", label),
+        f"the button {label}").send_keys(Keys.ENTER)
+    if confirms is None:
+        return None
+    dialog = browser.driver.switch_to.alert
+    question = dialog.text
+    (dialog.accept if confirms else dialog.dismiss)()
+    return question
+
+
+def test_buttons_change_a_subscription(browser, tmp_path):
+    ids = [*IDS, "pause\0x", "a&action=replay"]
+    flags = [*token_flags(tmp_path), "--http-allow-changes", "true"]
+    with parked_ledger(ids, *flags) as (node, _):
+        open_panel(browser, node)
+        assert press(browser, "#parked", "Skip", confirms=False).startswith("Skip event 2 of")
+        press(browser, "#subscriptions", "Replay", confirms=False)
+        assert [url for method, url in browser.requests() if method == "POST"] == []
+        press(browser, "#parked", "Retry")
+        browser.wait_for_text("#subscriptions-outcome", "Retrying account/")
+        for left in range(len(ids), 0, -1):
+            browser.wait_for_row("#subscriptions", Parked=str(left))
+            press(browser, "#parked", "Skip", confirms=True)
+        wait_for_parked(node, 0)
+        press(browser, "#subscriptions", "Pause")
+        browser.wait_for_row("#subscriptions", State="paused")
+        press(browser, "#subscriptions", "Resume")
+        browser.wait_for_row("#subscriptions", State="running")
+        press(browser, "#subscriptions", "Replay", confirms=True)
+        wait_for_parked(node, len(ids))
+        assert browser.messages() == []
+        node.kill()
+        press(browser, "#subscriptions", "Pause")
+        browser.wait_for_text("#subscriptions-outcome", "was not confirmed: connection failed")
 
 
 @pytest.mark.full

@@ -25,9 +25,10 @@ export function reasonOf(/** @type {unknown} */ error) {
  * @template {keyof Replies} Method
  * @param {Method} method
  * @param {Record<string, string | number>} parameters Names are in the form of `showName`.
+ * @param {RequestInit} options
  * @returns {Promise<Replies[Method]>}
  */
-export async function get(method, parameters = {}) {
+async function request(method, parameters = {}, options = {}) {
   // URLSearchParams cannot carry bytes that are not UTF-8.
   const query = Object.entries(parameters).map(([name, value]) => {
     const characters = parseName(`${value}`).map((byte) =>
@@ -37,7 +38,8 @@ export async function get(method, parameters = {}) {
   // fetch refuses a relative URL if the page's own has the token in it.
   const url = new URL(`api/${method}${query.length > 0 ? "?" : ""}${query.join("&")}`,
     location.origin + location.pathname);
-  const response = await fetch(url, { cache: "no-store", signal: AbortSignal.timeout(TIMEOUT_MS) })
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const response = await fetch(url, { ...options, cache: "no-store", signal })
     .catch((error) => {
       throw new ApiError(error.name === "TimeoutError" ? "request timed out" : "connection failed");
     });
@@ -47,3 +49,9 @@ export async function get(method, parameters = {}) {
   const text = reply?.text ?? `invalid reply with HTTP status ${response.status}`;
   throw new ApiError(showText(text), reply?.error);
 }
+
+export const get = request;
+
+/** @type {typeof request} */
+export const post = (method, parameters) =>
+  request(method, parameters, { method: "POST", headers: { "X-Requested-With": "console" } });

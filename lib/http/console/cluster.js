@@ -47,6 +47,10 @@ export class Cluster {
     return this.access.value?.admin ?? false;
   }
 
+  get mayChange() {
+    return this.access.value?.changes ?? false;
+  }
+
   /** A member that has a store, if possible the serving node; empty if none is known. */
   get storeNode() {
     if (this.status && "leases" in this.status.counters) return this.status.node;

@@ -1,27 +1,22 @@
-// Shows the subscriptions and their parked sources, with the commands that change them.
+// Shows the subscriptions and their parked sources.
 
 import { get } from "./api.js";
 import { find, setText } from "./dom.js";
 import { clock, duration, number } from "./format.js";
-import { shardbusctl } from "./shell.js";
+import { buttonColumn, commandColumn } from "./subscription_actions.js";
 import { countOf, keyOf, nameOf, obstacleOf } from "./subscription_report.js";
 import { Table } from "./table.js";
 import { byName, showName, showText } from "./text.js";
 
 /** @import {Cluster} from "./cluster.js" */
 /** @import {Poller} from "./poller.js" */
-/** @import {Bytes, ParkedSource, Subscription, Tone} from "./types.js" */
+/** @import {ActionColumn} from "./subscription_actions.js" */
+/** @import {ParkedSource, Subscription, Tone} from "./types.js" */
 /** @typedef {Subscription & ParkedSource} ParkedRow */
 
 // The query reads the database, so a slow answer is followed by a longer rest.
 const INTERVAL_MS = 5000;
 const REST_PER_WORK = 10;
-
-/** @param {string} action @param {Subscription} row @param {Bytes[]} rest */
-function commandOf(action, { receiver, source }, ...rest) {
-  return shardbusctl(`subscriptions ${action}`, [receiver, source, ...rest]) ??
-    "A shell cannot pass a zero byte.";
-}
 
 /** @param {Subscription} row @returns {Tone} */
 function toneOf(row) {
@@ -37,8 +32,8 @@ function memberToAsk({ survey, storeNode }) {
   return able.includes(storeNode) ? storeNode : able[0] ?? "";
 }
 
-/** @param {(type: string, id: string) => void} lookUp */
-function parkedTable(lookUp) {
+/** @param {ActionColumn} actionColumn @param {(type: string, id: string) => void} lookUp */
+function parkedTable(actionColumn, lookUp) {
   const key = (/** @type {ParkedRow} */ row) => JSON.stringify([keyOf(row), row.id, row.revision]);
   return new Table(find("#parked"), "Parked sources", key, [
     { title: "Receiver", kind: "clip", text: (row) => showName(row.receiver) },
@@ -51,17 +46,14 @@ function parkedTable(lookUp) {
     { title: "Revision", kind: "number", text: (row) => `${row.revision}` },
     { title: "Attempts", kind: "number", text: (row) => number(row.attempts) },
     { title: "Error", kind: "lines", text: (row) => showText(row.error) },
-    { title: "Retry now", kind: "command", text: (row) => commandOf("retry", row, row.id) },
-    {
-      title: "Give the event up",
-      kind: "command",
-      text: (row) => commandOf("skip", row, row.id, `${row.revision}`),
-    },
+    actionColumn("Retry now", ({ id }) => ({ action: "retry", id })),
+    actionColumn("Give the event up", ({ id, revision }) => ({ action: "skip", id, revision })),
   ]);
 }
 
-export class SubscriptionsPanel {
-  #table = new Table(find("#subscriptions-list"), "Subscriptions", keyOf, [
+/** @param {ActionColumn} actionColumn */
+function subscriptionTable(actionColumn) {
+  return new Table(find("#subscriptions-list"), "Subscriptions", keyOf, [
     { title: "Receiver", kind: "clip", text: (row) => showName(row.receiver) },
     { title: "Source", kind: "clip", text: (row) => showName(row.source) },
     { title: "Method", kind: "clip", text: (row) => showName(row.method) },
@@ -70,16 +62,20 @@ export class SubscriptionsPanel {
     { title: "In sources", kind: "number", text: (row) => countOf(row, "sources") },
     { title: "Lag", kind: "number", text: (row) => duration(row.lag_ms) },
     { title: "Parked", kind: "number", text: (row) => countOf(row, "parked") },
-    {
-      title: "Pause or resume",
-      kind: "command",
-      text: (row) => commandOf(row.state === "paused" ? "resume" : "pause", row),
-    },
-    { title: "Deliver all again", kind: "command", text: (row) => commandOf("replay", row) },
+    actionColumn("Pause or resume", ({ state }) =>
+      ({ action: state === "paused" ? "resume" : "pause" })),
+    actionColumn("Deliver all again", () => ({ action: "replay" })),
   ]);
+}
+
+export class SubscriptionsPanel {
+  #table = subscriptionTable(commandColumn);
   #parked;
+  #lookUp;
+  #hasButtons = false;
   #feed;
   #isOnScreen = false;
+  #isOutdated = false;
   #restsUntil = 0;
 
   /**
@@ -87,25 +83,43 @@ export class SubscriptionsPanel {
    * @param {(type: string, id: string) => void} lookUp
    */
   constructor(poller, cluster, lookUp) {
-    this.#parked = parkedTable(lookUp);
+    this.#lookUp = lookUp;
+    this.#parked = parkedTable(commandColumn, lookUp);
     new IntersectionObserver((changes) => {
       this.#isOnScreen = changes[changes.length - 1].isIntersecting;
     }).observe(find("#subscriptions"));
-    this.#feed = poller.feed(INTERVAL_MS, () => this.#read(memberToAsk(cluster)), () =>
-      this.#isOnScreen && performance.now() >= this.#restsUntil &&
+    this.#feed = poller.feed(0, () => this.#read(memberToAsk(cluster)), () =>
+      this.#isOnScreen && (this.#isOutdated || performance.now() >= this.#restsUntil) &&
       cluster.joined && memberToAsk(cluster) !== "");
   }
 
   /** @param {string} node */
   #read(node) {
     const began = performance.now();
+    this.#isOutdated = false;
     return get("subscriptions", { node }).finally(() => {
-      this.#restsUntil = performance.now() + (performance.now() - began) * REST_PER_WORK;
+      const now = performance.now();
+      this.#restsUntil = now + Math.max(INTERVAL_MS, (now - began) * REST_PER_WORK);
     });
   }
 
+  /** @param {Cluster} cluster */
+  #followAccess(cluster) {
+    if (this.#hasButtons === cluster.mayChange) return;
+    this.#hasButtons = cluster.mayChange;
+    const actionColumn = this.#hasButtons
+      ? buttonColumn(() => memberToAsk(cluster), () => { this.#isOutdated = true; })
+      : commandColumn;
+    this.#table.remove();
+    this.#parked.remove();
+    this.#table = subscriptionTable(actionColumn);
+    this.#parked = parkedTable(actionColumn, this.#lookUp);
+  }
+
   /** The members' cached rows stand in while the query has no answer. @param {Cluster} cluster */
-  show({ application, isAdmin }) {
+  show(cluster) {
+    this.#followAccess(cluster);
+    const { application, isAdmin } = cluster;
     const { value, error, time } = this.#feed;
     const read = error ? undefined : value;
     const rows = [...read ?? application.subscriptions]

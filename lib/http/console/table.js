@@ -75,4 +75,9 @@ export class Table {
     this.#empty.hidden = rows.length > 0;
     setText(this.#empty, whenEmpty);
   }
+
+  remove() {
+    this.#frame.remove();
+    this.#empty.remove();
+  }
 }

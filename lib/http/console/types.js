@@ -79,7 +79,8 @@
  * @typedef {{status: Status, members: Member[], owners: Owners, traffic: Traffic, moves: Moves,
  *   history: PastMove[], store_status: StoreStatus, where: Where, entity: Entity, state: Stored,
  *   workers: Workers, failures: Failure[], dead_letters: LetterPage, latency: Latency[],
- *   access: {admin: boolean}, database_plan: Moves["databases"], entities: EntityPage,
+ *   access: {admin: boolean, changes: boolean}, change_subscription: null,
+ *   database_plan: Moves["databases"], entities: EntityPage,
  *   releases: {types: TypeReleases[]}, subscriptions: Subscription[]}} Replies
  */
 
