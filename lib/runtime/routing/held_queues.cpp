@@ -150,8 +150,9 @@ void HeldQueues::expire_held() {
 
 std::size_t HeldQueues::tells(bool with_unknown_types) const {
   return static_cast<std::size_t>(std::ranges::count_if(messages(), [&](const wire::Message& one) {
-    return one.kind == wire::Kind::tell && (with_unknown_types || !unknown_.contains(one.type) ||
-                                            context_.durable_types.contains(one.type));
+    return one.kind == wire::Kind::tell &&
+           (with_unknown_types || !unknown_.contains(one.type) ||
+            context_.durable_types.contains(one.type) || shards_.has_host(one.type));
   }));
 }
 
@@ -160,17 +161,18 @@ std::size_t HeldQueues::refuse_unroutable() {
   give_up_durable_tells([](std::string_view) { return true; });
   const std::size_t before = tells();
   std::vector<HeldMessage> over;
-  const auto take = [&](HeldMessages& queue) {
+  const auto take = [&](HeldMessages& queue, std::string_view type) {
     for (HeldMessage& held : std::exchange(queue, {})) {
       took_out(held);
-      if (held.ends_in != Errc::no_such_type) held.ends_in = Errc::stopped;
+      if (held.ends_in != Errc::no_such_type || shards_.has_host(type))
+        held.ends_in = Errc::stopped;
       over.push_back(std::move(held));
     }
   };
-  for (auto& [type, queue] : unknown_) take(queue);
+  for (auto& [type, queue] : unknown_) take(queue, type);
   for (Type& type : shards_.types()) {
     for (Shard& shard : type.shards) {
-      if (shard.route.fence_id() == 0) take(shard.held);
+      if (shard.route.fence_id() == 0) take(shard.held, type.name);
     }
   }
   const std::size_t refused = before - tells();
@@ -236,7 +238,7 @@ void HeldQueues::drop_held_tells(Errc code) {
 void HeldQueues::drop_tells_for_unknown_types() {
   for (auto& [type, queue] : unknown_) {
     for (HeldMessage& held : queue) {
-      if (held.slot == 0) held.until = context_.now - context_.config.durable_tell_wait;
+      if (held.slot == 0) held.until = Time::min();
     }
   }
   expire_held();

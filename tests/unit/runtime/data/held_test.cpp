@@ -179,6 +179,20 @@ TEST_F(HeldTest, AnAskWaitsOnlyWhileAnotherMemberHasAHost) {
   EXPECT_EQ(outcome.error, Errc::no_such_type);
 }
 
+TEST_F(HeldTest, AStopCountsTheTellsThatWaitForAnotherMembersHost) {
+  HostedType elsewhere{"echo", kShards};
+  elsewhere.hosts_elsewhere = {1};
+  Outcome outcome;
+  ask_a(outcome);
+  pass(a_, [&] {
+    a_.plane->cluster().set_known_types({elsewhere});
+    for (const char* type : {"echo", "misspelt"})
+      EXPECT_EQ(a_.plane->tell({type, "id", "say", ""}), Errc::ok);
+    EXPECT_EQ(a_.plane->parts().held.refuse_unroutable(), 1U);
+  });
+  EXPECT_EQ(outcome.error, Errc::stopped);
+}
+
 TEST_F(HeldTest, AHostThatGetsNoShardsIsNotReportedAsMissing) {
   pass(a_, [&] {
     a_.owner("echo", kNoNode);
