@@ -37,7 +37,13 @@ def test_a_change_needs_the_admin_token_a_post_and_the_header(tmp_path):
         assert not is_paused(node)
         assert change(node, "pause") == (200, "null")
         assert is_paused(node)
-        assert "audit.action" in node.daemon.wait_for_line("change_subscription")
+
+
+def test_the_audit_log_names_a_skipped_event(tmp_path):
+    with parked_ledger(["ann"], *token_flags(tmp_path), *ALLOW) as (node, _):
+        assert change(node, "skip&id=ann&revision=2")[0] == 200
+        record = node.daemon.wait_for_line("change_subscription")
+        assert "change=skip receiver=ledger source=account revision=2 id=ann" in record
 
 
 def test_the_option_needs_an_admin_token():

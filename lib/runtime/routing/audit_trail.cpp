@@ -11,7 +11,9 @@ namespace {
 struct AuditedArguments {
   // Of any type, because each method ignores the fields of the others.
   msgpack::object order, node, type, id, plan, actor, shard, to, numbers;
-  MSGPACK_DEFINE_MAP(order, node, type, id, plan, actor, shard, to, numbers)
+  msgpack::object action, receiver, source, revision;
+  MSGPACK_DEFINE_MAP(order, node, type, id, plan, actor, shard, to, numbers, action, receiver,
+                     source, revision)
 };
 
 std::string audited_value(const msgpack::object& field) {
@@ -28,7 +30,7 @@ std::string audited_value(const msgpack::object& field) {
   return field.type == FLOAT32 || field.type == FLOAT64 ? std::to_string(field.as<double>()) : "";
 }
 
-std::string audited_arguments(std::string_view payload) {
+std::string audited_arguments(std::string_view method, std::string_view payload) {
   constexpr std::size_t kValueBytesMax = 120;
   const Result<AuditedArguments> given = unpack<AuditedArguments>(payload);
   if (!given) return "(unreadable)";
@@ -37,13 +39,20 @@ std::string audited_arguments(std::string_view payload) {
     const std::string value = audited_value(field).substr(0, kValueBytesMax);
     if (!value.empty()) text += (text.empty() ? "" : " ") + std::string(name) + "=" + value;
   };
-  add("order", given->order);
-  add("node", given->node);
-  add("type", given->type);
-  add("shard", given->shard);
-  add("to", given->to);
-  add("numbers", given->numbers);
-  add("plan", given->plan);
+  if (method == "change_subscription") {
+    add("change", given->action);
+    add("receiver", given->receiver);
+    add("source", given->source);
+    add("revision", given->revision);
+  } else {
+    add("order", given->order);
+    add("node", given->node);
+    add("type", given->type);
+    add("shard", given->shard);
+    add("to", given->to);
+    add("numbers", given->numbers);
+    add("plan", given->plan);
+  }
   add("id", given->id);
   add("actor", given->actor);
   return text;
@@ -58,7 +67,7 @@ AuditRecord audit_record(const FrontSession* session, const wire::Message& messa
   }
   record.action = message.method;
   record.target = message.id;
-  record.arguments = audited_arguments(message.payload);
+  record.arguments = audited_arguments(message.method, message.payload);
   return record;
 }
 
