@@ -1,5 +1,7 @@
 #include "store/postgresql/journal.hpp"
 
+#include <algorithm>
+
 #include "store/sql_rows.hpp"
 
 namespace shardbus::store::postgresql {
@@ -27,7 +29,15 @@ std::string journal_sql(const std::string& order) {
         AND revision BETWEEN greatest(lowest, e.near - most) AND least(highest, e.near + most)
       WINDOW w AS (ORDER BY revision)" +
          order + R"( ROWS UNBOUNDED PRECEDING)) p
-    ON place <= most AND (place <= 2 OR before <= $2::bigint) ORDER BY k.part, place)";
+    ON place <= most AND (place <= 2 OR before <= $2::bigint))";
+}
+
+// The usual plan gives the rows in order, but PostgreSQL would sort them again to promise that.
+void put_in_order(std::vector<Event>& events, bool backwards) {
+  const auto precedes = [backwards](const Event& one, const Event& other) {
+    return backwards ? one.revision > other.revision : one.revision < other.revision;
+  };
+  if (!std::ranges::is_sorted(events, precedes)) std::ranges::sort(events, precedes);
 }
 
 // A move leaves a copy of its rows behind. The inner limit spares any plan a sort of all marks.
@@ -75,6 +85,8 @@ std::vector<JournalSlice> read_journal_slices(
       if (rows.u64(0) != 0) add_event(rows, slice);
     }
   }
+  for (std::size_t i = 0; i < ranges.size(); ++i)
+    put_in_order(slices[i].events, ranges[i].backwards);
   return slices;
 }
 
