@@ -73,14 +73,16 @@ def test_buttons_change_a_subscription(browser, tmp_path):
         assert [url for method, url in browser.requests() if method == "POST"] == []
         press(browser, "#parked", "Retry")
         browser.wait_for_text("#subscriptions-outcome", "Retrying account/")
-        for left in range(len(ids), 0, -1):
+        for left in range(len(ids), 1, -1):
             browser.wait_for_row("#subscriptions", Parked=str(left))
             press(browser, "#parked", "Skip", confirms=True)
-        wait_for_parked(node, 0)
+        wait_for_parked(node, 1)
         press(browser, "#subscriptions", "Pause")
         browser.wait_for_row("#subscriptions", State="paused")
+        press(browser, "#parked", "Skip", confirms=True)
+        browser.wait_for_text("#parked", "Skipped, once delivery goes on")
         press(browser, "#subscriptions", "Resume")
-        browser.wait_for_row("#subscriptions", State="running")
+        wait_for_parked(node, 0)
         press(browser, "#subscriptions", "Replay", confirms=True)
         wait_for_parked(node, len(ids))
         assert browser.messages() == []

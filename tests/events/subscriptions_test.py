@@ -263,3 +263,20 @@ def test_an_event_is_not_blamed_for_broken_connections():
             passing.set()
         may_end.set()
         await_kept(node, "patient", "a", [0, 1])
+
+
+def test_a_skip_during_a_pause_is_shown_until_it_takes_effect(node, rooms):
+    room = rooms("idle")("a")
+    broken.add("bad")
+    post(room, 1, "bad", 3)
+    with hosting(node, archive("resting", "idle")):
+        await_row(node, "resting", parked=1)
+        operate(node, "pause", "resting", "idle")
+        assert node.ctl("subscriptions", "skip", "resting", "idle", "a", "3").returncode == 1
+        operate(node, "skip", "resting", "idle", "a", 2)
+        (failure,) = await_row(node, "resting", state="paused")["failures"]
+        assert failure["skipped"] is True
+        shown = node.ctl("subscriptions").stdout
+        assert "has been given up" in shown and "subscriptions skip resting" not in shown
+        operate(node, "resume", "resting", "idle")
+        await_kept(node, "resting", "a", [1, 3])

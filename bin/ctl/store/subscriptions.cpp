@@ -41,7 +41,7 @@ constexpr std::array<SubscriptionAction, 7> kSubscriptionActions{{
     {"retry", "Try a parked source again now.", "retrying the source in"},
     {"skip", "Give up the event at which a source is parked.", "skipping the event in"},
     {"replay", "Deliver all retained events again.", "replaying",
-     "the receivers keep their states, and apply every retained event again"},
+     "the receivers apply every retained event again, and only `on_notice` resets their states"},
     {"recheck", "Have each source ask its receiver what it lacks.", "rechecking"},
     {"remove", "End a subscription that no running release declares.", "removed",
      "its undelivered events may then be trimmed"},
@@ -73,6 +73,8 @@ std::string render_parked(const Json& row, const Json& failure) {
   std::string text = "\n" + source + " is parked for " + cell(row.at("receiver")) +
                      " at revision " + revision + " (attempt " + failure.at("attempts").dump() +
                      "): " + printable(failure.at("error").get<std::string>()) + "\n";
+  if (failure.value("skipped", false))
+    return text + "  that event has been given up; the source goes on when delivery does\n";
   if (id.find('\0') != std::string::npos) return text;  // no argument can hold it
   return text + "  fix the cause, or give that event up: shardbusctl subscriptions skip " +
          (id.starts_with('-') ? "-- " : "") + shell_word(row.at("receiver").get<std::string>()) +
@@ -106,7 +108,14 @@ void change_subscription(const Globals& globals, const SubscriptionAction& actio
   request["action"] = action.name;
   if (action.takes_id()) request["id"] = id_json(given.id);
   if (given.revision != 0) request["revision"] = given.revision;
-  Session(globals).ask_node("", "change_subscription", request);
+  Session session(globals);
+  try {
+    session.ask_node("", "change_subscription", request);
+  } catch (Failure& refusal) {
+    // The command may be right, as when the source has just recovered.
+    if (refusal.code == Exit::usage) refusal.code = Exit::failed;
+    throw;
+  }
   print(globals, request, [&](const Json&) { return action.done + (" " + given.name()) + "\n"; });
 }
 

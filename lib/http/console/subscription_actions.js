@@ -22,7 +22,7 @@ const ACTIONS = {
   replay: {
     label: "Replay",
     done: "Replaying",
-    risk: "The receivers keep their states, and apply every retained event again.",
+    risk: "The receivers apply every retained event again, and only on_notice resets their states.",
   },
 };
 

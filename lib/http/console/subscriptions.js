@@ -45,7 +45,11 @@ function parkedTable(actionColumn, lookUp) {
     },
     { title: "Revision", kind: "number", text: (row) => `${row.revision}` },
     { title: "Attempts", kind: "number", text: (row) => number(row.attempts) },
-    { title: "Error", kind: "lines", text: (row) => showText(row.error) },
+    {
+      title: "Error",
+      kind: "lines",
+      text: (row) => (row.skipped ? "Skipped, once delivery goes on" : showText(row.error)),
+    },
     actionColumn("Retry now", ({ id }) => ({ action: "retry", id })),
     actionColumn("Give the event up", ({ id, revision }) => ({ action: "skip", id, revision })),
   ]);

@@ -71,7 +71,8 @@
  * @typedef {{type: Bytes, stored: boolean, releases: Release[],
  *   waiting: {needs: Bytes, number: number | null, entities: number}[]}} TypeReleases
  *
- * @typedef {{id: Bytes, revision: number, attempts: number, error: Bytes}} ParkedSource
+ * @typedef {{id: Bytes, revision: number, attempts: number, error: Bytes,
+ *   skipped: boolean}} ParkedSource
  * @typedef {{receiver: Bytes, source: Bytes, method: Bytes, state: string, sources: number,
  *   events: number, lag_ms: number, more: boolean, parked: number,
  *   failures: ParkedSource[]}} Subscription

@@ -58,11 +58,12 @@ void write_lag(Survey& survey, bool more) {
   entry("parked").uint(lag.parked);
   entry("failures").array(lag.failures.size());
   for (const auto& [id, failure] : lag.failures) {
-    out.map(4);
+    out.map(5);
     entry("id").bin(id);
     entry("revision").uint(failure.revision);
     entry("attempts").uint(failure.attempts);
     entry("error").str(failure.error);
+    entry("skipped").boolean(failure.skips);
   }
 }
 
