@@ -54,6 +54,7 @@ void add_waits_of_others(Session& session, Json& report) {
   const Json all = join_workers(replies);
   for (const char* key : {"waiting", "dead_letters", "dead_letter_ago_ms"})
     report[key] = all.at(key);
+  report["subscriptions"] = all.value("subscriptions", Json::array());
 }
 
 Problems check_workers(Session& session, const std::string& node) {
