@@ -79,8 +79,7 @@ void WorkerDirectory::host(Worker& worker, TypeInfo& type, const HostedType& off
   if (!worker.types.insert(type.index).second) return;
   hosts_[type.index].push_back(&worker);
   const Behaviour& declared = worker.behaviours[type.name];
-  const release::DescriptionPtr description =
-      context_.descriptions.get(type.name, declared).value();
+  const release::DescriptionPtr description = catalog_.describe(type.name, declared).value();
   if (description != nullptr) catalog_.warn_of_conflict(type, *description);
   worker.descriptions[type.index] = description;
   worker.profiles[type.index] =

@@ -146,7 +146,7 @@ Errc Catalog::host(TypeInfo& type, const HostedType& settings, const Behaviour& 
   }
   if (std::exchange(type.local, true)) return Errc::invalid_argument;
   set_placement(type, settings.placement);
-  type.description = context_.descriptions.get(type.name, behaviour).value();
+  type.description = describe(type.name, behaviour).value();
   type.workers = {};
   std::vector<release::DescriptionPtr> own;
   if (type.description != nullptr) {
@@ -287,7 +287,7 @@ bool Catalog::set_stored_releases(const std::string& type, TypeReleases::Stored 
 }
 
 Status Catalog::check_release(const std::string& type, const Behaviour& behaviour) const {
-  const Result<release::DescriptionPtr> description = context_.descriptions.get(type, behaviour);
+  const Result<release::DescriptionPtr> description = describe(type, behaviour);
   if (!description)
     return {Errc::invalid_argument, "type " + type + ": " + description.error().text()};
   if (*description == nullptr) return {};

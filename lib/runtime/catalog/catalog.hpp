@@ -12,6 +12,7 @@
 #include "base/hash.hpp"
 #include "base/model/behaviour.hpp"
 #include "base/model/partition.hpp"
+#include "core/release/description_cache.hpp"
 #include "runtime/catalog/expected_releases.hpp"
 #include "runtime/catalog/type_releases.hpp"
 #include "runtime/shared/context.hpp"
@@ -139,6 +140,11 @@ class Catalog {
   [[nodiscard]] std::uint64_t release_changes() const { return release_changes_; }
   // After the hosts of this node have changed, and with them TypeInfo::workers.
   void note_hosts(TypeInfo& type, std::vector<release::DescriptionPtr> descriptions);
+  // As release::description_of, but hosts that declare the same share the result.
+  Result<release::DescriptionPtr> describe(const std::string& type,
+                                           const Behaviour& behaviour) const {
+    return descriptions_.get(type, behaviour);
+  }
   // Errors: config_mismatch (it would lose stored data), invalid_argument (its description).
   [[nodiscard]] Status check_release(const std::string& type, const Behaviour& behaviour) const;
   [[nodiscard]] Status check_release(const std::string& type,
@@ -183,6 +189,7 @@ class Catalog {
   std::map<std::string, ExpectedReleases> expected_;
   std::set<std::string> release_news_;
   std::vector<HostedType> known_types_;
+  mutable release::DescriptionCache descriptions_;
 };
 
 }  // namespace shardbus::runtime

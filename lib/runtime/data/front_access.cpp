@@ -145,7 +145,7 @@ std::string FrontAccess::objection(const FrontSession& session, const std::strin
 std::string FrontAccess::refuse_subscriptions(const access::Rights& rights,
                                               const std::map<std::string, Behaviour>& behaviours) {
   for (const auto& [type, behaviour] : behaviours) {
-    const Result<release::DescriptionPtr> description = context_.descriptions.get(type, behaviour);
+    const Result<release::DescriptionPtr> description = catalog_.describe(type, behaviour);
     if (!description || *description == nullptr) continue;
     for (const auto& [source, spec] : (*description)->subscriptions) {
       if (rights.may_follow(source)) continue;

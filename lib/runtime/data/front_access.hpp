@@ -7,13 +7,15 @@
 #include <string>
 #include <string_view>
 
+#include "runtime/catalog/catalog.hpp"
 #include "runtime/net/sessions.hpp"
 
 namespace shardbus::runtime {
 
 class FrontAccess {
  public:
-  FrontAccess(DataContext& context, Sessions& sessions) : context_(context), sessions_(sessions) {}
+  FrontAccess(DataContext& context, const Catalog& catalog, Sessions& sessions)
+      : context_(context), catalog_(catalog), sessions_(sessions) {}
 
   // False from when a connection's key is revoked until the connection is closed.
   [[nodiscard]] bool admits(std::uint32_t connection) const;
@@ -50,6 +52,7 @@ class FrontAccess {
   void deny(FrontSession& session, const wire::Message& message, const std::string& why);
 
   DataContext& context_;
+  const Catalog& catalog_;
   Sessions& sessions_;
   std::map<std::string, std::shared_ptr<access::RateLimit>> rates_;  // by client name
   access::RateLimit audited_denials_{20};  // so that a client cannot fill the disk

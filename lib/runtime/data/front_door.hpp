@@ -33,7 +33,7 @@ class FrontDoor {
         router_(router),
         remote_(remote),
         watchers_(watchers),
-        access_(context, parts.sessions),
+        access_(context, catalog, parts.sessions),
         handshake_(context, catalog, parts, router, remote, access_),
         dispatch_(context, parts, router, remote, watchers) {}
 

@@ -20,7 +20,6 @@
 #include "base/random.hpp"
 #include "base/time.hpp"
 #include "core/access/policy.hpp"
-#include "core/release/description_cache.hpp"
 #include "runtime/shared/backlog.hpp"
 #include "runtime/shared/durable_types.hpp"
 #include "runtime/shared/memory_use.hpp"
@@ -256,7 +255,6 @@ struct DataContext {
   NodeMeters meters;
   WorkerReturns worker_returns;
   DurableTypes durable_types;
-  release::DescriptionCache descriptions;
 
   explicit DataContext(DataConfig c)
       : config(std::move(c)),
