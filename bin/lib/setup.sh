@@ -97,6 +97,7 @@ full    fish                program:fish
 full    spin                program:spin
 full    abigail-tools       program:abidiff
 full    valgrind            program:valgrind
+full    strace              program:strace
 full    iproute2            program:ss
 full    libcpp-httplib-dev  header:httplib.h
 full    doxygen             program:doxygen

@@ -6,3 +6,4 @@ shardbus_python_test(growth types SCRIPT types_test.py FULL ALONE ARGS -s)
 shardbus_python_test(growth gossip SCRIPT gossip_test.py FULL ALONE ARGS -s
                      NEEDS shardbusd shardbusctl shardbus-sim)
 shardbus_python_test(growth stop SCRIPT stop_test.py COST 10)
+shardbus_python_test(growth seeds SCRIPT seeds_test.py FULL ARGS -s)

@@ -183,14 +183,13 @@ void ControlLoop::wait() {
   std::vector<pollfd> items{{wakeup_.descriptor(), POLLIN, 0},
                             {gossip_.descriptor(), POLLIN, 0},
                             {gossip_.events_descriptor(), POLLIN, 0}};
-  for (const int descriptor : discovery_.seeds().descriptors())
-    items.push_back({descriptor, POLLIN, 0});
+  discovery_.seeds().add_waits(items);
   death_probe_.add_waits(items);
   Time wake = std::min(transport::now() + kNet, death_probe_.next_deadline());
   wake = std::min(
       {wake, driver_.next_deadline(), gossip_.next_deadline(), discovery_.seeds().next_deadline()});
   // Their descriptors speak only on a change: look at the sockets themselves before sleeping.
-  const bool ready = gossip_.readable() || discovery_.seeds().readable();
+  const bool ready = gossip_.readable() || discovery_.seeds().may_have_input();
   const auto left = std::max<Duration>(wake - transport::now(), Duration::zero());
   const auto timeout =
       static_cast<int>((left + std::chrono::microseconds(999)) / std::chrono::milliseconds(1));

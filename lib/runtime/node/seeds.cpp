@@ -62,6 +62,7 @@ void Seeds::open_seed(const std::string& address, const std::string& source, Tim
 }
 
 Status Seeds::connect(Seed& seed) {
+  seed.may_have_input = true;
   transport::try_disconnect(seed.sockets.socket(), seed.address);
   seed.keys.prepare(seed.sockets.socket(), seed.address);
   return transport::try_connect(seed.sockets.socket(), seed.address);
@@ -70,7 +71,7 @@ Status Seeds::connect(Seed& seed) {
 void Seeds::read_events(Seed& seed, Time now) {
   bool failed = false;  // failures that have queued up are all of the same key
   transport::SocketEvent event;
-  while (seed.sockets.read(event)) {
+  while (seed.may_have_input && seed.sockets.read(event)) {
     if (!event.is_failed_handshake()) {
       seed.keys.on_success();
     } else if (std::exchange(failed, true)) {
@@ -171,6 +172,7 @@ void Seeds::ask_one(Seed& seed, std::string_view who, Time now) {
     (void)connect(seed);
   }
   (void)transport::try_send(seed.sockets.socket(), who);
+  seed.may_have_input = true;
 }
 
 // Only to tell a closed port from a machine that does not answer.
@@ -189,25 +191,33 @@ void Seeds::read_probes(Time now) {
 }
 
 std::vector<Seeds::Answer> Seeds::read(Time now) {
+  poll_descriptors();
   std::vector<Answer> answers;
   for (Seed& seed : seeds_) {
     read_events(seed, now);
-    transport::Frame frame;
-    while (transport::try_receive(seed.sockets.socket(), frame)) {
-      std::string_view rest = frame.to_string_view();
-      wire::Envelope envelope;
-      wire::Here here;
-      if (wire::next_envelope(rest, envelope) != Errc::ok || envelope.kind != wire::Kind::here ||
-          wire::decode(envelope, here) != Errc::ok) {
-        continue;
-      }
-      seed.answered = true;
-      seed.trouble.clear();
-      seed.alive = now;
-      answers.push_back({seed.address, is_first(seed), std::move(here)});
-    }
+    if (!seed.may_have_input) continue;
+    read_answers(seed, now, answers);
+    seed.may_have_input =
+        transport::has_input(seed.sockets.socket()) || transport::has_input(seed.sockets.events());
   }
   return answers;
+}
+
+void Seeds::read_answers(Seed& seed, Time now, std::vector<Answer>& answers) const {
+  transport::Frame frame;
+  while (transport::try_receive(seed.sockets.socket(), frame)) {
+    std::string_view rest = frame.to_string_view();
+    wire::Envelope envelope;
+    wire::Here here;
+    if (wire::next_envelope(rest, envelope) != Errc::ok || envelope.kind != wire::Kind::here ||
+        wire::decode(envelope, here) != Errc::ok) {
+      continue;
+    }
+    seed.answered = true;
+    seed.trouble.clear();
+    seed.alive = now;
+    answers.push_back({seed.address, is_first(seed), std::move(here)});
+  }
 }
 
 // A name with several addresses may be that of all nodes, and then each of them would be the first.
@@ -271,20 +281,24 @@ bool Seeds::list_is_plain() const {
   });
 }
 
-bool Seeds::readable() const {
-  return std::any_of(seeds_.begin(), seeds_.end(), [](const Seed& seed) {
-    return transport::has_input(seed.sockets.socket()) ||
-           transport::has_input(seed.sockets.events());
-  });
+bool Seeds::may_have_input() const {
+  return std::ranges::any_of(seeds_, &Seed::may_have_input);
 }
 
-std::vector<int> Seeds::descriptors() const {
-  std::vector<int> all;
+void Seeds::add_waits(std::vector<pollfd>& items) const {
   for (const Seed& seed : seeds_) {
-    all.push_back(transport::descriptor_of(seed.sockets.socket()));
-    all.push_back(transport::descriptor_of(seed.sockets.events()));
+    items.push_back({transport::descriptor_of(seed.sockets.socket()), POLLIN, 0});
+    items.push_back({transport::descriptor_of(seed.sockets.events()), POLLIN, 0});
   }
-  return all;
+}
+
+void Seeds::poll_descriptors() {
+  std::vector<pollfd> items;  // two for each seed
+  add_waits(items);
+  if (items.empty() || poll(items.data(), items.size(), 0) <= 0) return;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    if (items[i].revents != 0) seeds_[i / 2].may_have_input = true;
+  }
 }
 
 Time Seeds::next_deadline() const {

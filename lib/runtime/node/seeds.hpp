@@ -2,6 +2,7 @@
 // each one why it has not answered. It decides nothing.
 #pragma once
 
+#include <poll.h>
 #include <functional>
 #include <optional>
 #include <string>
@@ -50,8 +51,9 @@ class Seeds {
   [[nodiscard]] std::string unfit() const;
   [[nodiscard]] std::string first() const { return sources_.empty() ? "" : sources_[0].text; }
   [[nodiscard]] bool list_is_plain() const;
-  [[nodiscard]] bool readable() const;
-  [[nodiscard]] std::vector<int> descriptors() const;
+  // Whether `read` is due although no descriptor may say so.
+  [[nodiscard]] bool may_have_input() const;
+  void add_waits(std::vector<pollfd>& items) const;
   // When `read` is due.
   [[nodiscard]] Time next_deadline() const;
 
@@ -68,6 +70,9 @@ class Seeds {
     std::optional<transport::Prober::Outcome> port{};  // as seen last
     std::string trouble{};                             // why it has not answered
     std::string unfit{};
+    // Asking a socket costs system calls, so it is asked only after its descriptor was ready, or
+    // after a use, which may have taken the descriptor's signal.
+    bool may_have_input = true;
 
     [[nodiscard]] bool refuses_key() const {
       return !keys.refusal().empty() && port != transport::Prober::Outcome::refused;
@@ -82,7 +87,9 @@ class Seeds {
   void open_seed(const std::string& address, const std::string& source, Time now);
   void ask_one(Seed& seed, std::string_view who, Time now);
   static Status connect(Seed& seed);
+  void poll_descriptors();
   void read_events(Seed& seed, Time now);
+  void read_answers(Seed& seed, Time now, std::vector<Answer>& answers) const;
   void read_probes(Time now);
   [[nodiscard]] bool is_first(const Seed& seed) const;
 
