@@ -44,6 +44,10 @@ http::Response read_only() {
           .headers = {{"Allow", "GET, HEAD"}}};
 }
 
+http::Response needs_post() {
+  return {.status = 405, .body = "this path needs POST\n", .headers = {{"Allow", "POST"}}};
+}
+
 http::Response refusal(http::Refusal why) {
   if (why == http::Refusal::slow) return {408, "the request took too long to arrive\n"};
   if (why == http::Refusal::body_size) return {413, "this endpoint takes no body\n"};
@@ -100,8 +104,8 @@ class HttpEndpoint::Impl : public transport::OwningProcess {
     const http::Access access = access_of(authorization);
     const bool admitted = access >= http::Access::admin || token_.admits(authorization);
     const std::string path = exchange.target().path();
-    const bool changes = admitted && allows_changes_ && exchange.method() == "POST" &&
-                         path == "/api/change_subscription";
+    const bool changes = admitted && allows_changes_ && path == "/api/change_subscription";
+    if (changes && exchange.method() != "POST") return exchange.respond(needs_post());
     const bool scripted = exchange.header("X-Requested-With").has_value();
     if (!changes && exchange.method() != "GET" && exchange.method() != "HEAD")
       return exchange.respond(admitted ? read_only() : unauthorised());

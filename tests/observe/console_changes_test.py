@@ -29,7 +29,7 @@ def test_a_change_needs_the_admin_token_a_post_and_the_header(tmp_path):
         assert change(node, "pause", token="")[0] == 401
         assert change(node, "pause", token=TOKEN)[0] == 403
         assert change(node, "pause", header="Other")[0] == 403
-        assert change(node, "pause", method="GET")[0] == 404
+        assert change(node, "pause", method="GET")[0] == 405
         assert change(node, "pause", method="OPTIONS")[0] == 405
         for bad in ("", "remove", "pause&id=ann", "retry", "skip&id=ann", "skip&id=ann&revision=-1",
                     "skip&id=ann&revision=3"):
@@ -49,3 +49,9 @@ def test_the_audit_log_names_a_skipped_event(tmp_path):
 def test_the_option_needs_an_admin_token():
     done = run_daemon("--check-config", *ALLOW)
     assert done.returncode == 2 and "needs http_admin_token_file" in done.stderr
+
+
+def test_a_wrong_method_is_told_the_right_one(tmp_path):
+    with parked_ledger(["ann"], *token_flags(tmp_path), *ALLOW) as (node, _):
+        assert change(node, "pause", method="PUT") == (405, "this path needs POST\n")
+        assert not is_paused(node)
