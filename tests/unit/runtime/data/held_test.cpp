@@ -165,6 +165,24 @@ TEST_F(HeldTest, MessagesWaitUntilANewHostHasItsShards) {
   EXPECT_EQ(late.error, Errc::ok);
 }
 
+TEST_F(HeldTest, AFullBufferKeepsWhatWaitsForAHostsShards) {
+  const std::string big(1'000'000, 'x');
+  std::vector<std::string> handled;
+  std::size_t accepted = 0;
+  pass(a_, [&] {
+    a_.owner("echo", kNoNode);
+    a_.host_type("echo", [&](const Context&) { return std::make_unique<Recorder>(handled); });
+    while (accepted < 100 && a_.plane->tell({"echo", "id", "say", big}) == Errc::ok) ++accepted;
+  });
+  later(9s);
+  pass(a_);
+  pass(a_, [&] { EXPECT_EQ(a_.plane->tell({"echo", "id", "say", big}), Errc::overloaded); });
+  pass(a_, [&] { a_.own("echo", 2); });
+  EXPECT_GT(accepted, 0U);
+  EXPECT_EQ(handled.size(), accepted);
+  EXPECT_EQ(a_.plane->inspect().status().counters.at("held_bytes"), 0U);
+}
+
 TEST_F(HeldTest, AnAskWaitsOnlyWhileAnotherMemberHasAHost) {
   HostedType elsewhere{"echo", kShards};
   elsewhere.hosts_elsewhere = {1};
