@@ -41,7 +41,7 @@ void add_waits_of_others(Session& session, Json& report) {
   std::vector<std::future<shardbus::Result<Json>>> asked;
   for (const Json& member : *members) {
     const std::string name = member.at("name");
-    if (name != report.at("node") && member.at("reachable") == true && !is_older_than_0_4(member))
+    if (report.at("node") != name && member.at("reachable") == true && !is_older_than_0_4(member))
       asked.push_back(session.start_ask({kNodeType, name, "workers", kNilPayload}));
   }
   MemberReplies replies{{report.at("node").get<std::string>(), report}};
