@@ -100,9 +100,11 @@ void add_release_commands(CLI::App& app, const Globals& globals) {
   auto type = std::make_shared<std::string>();
   CLI::App& releases =
       add_command(app, "releases", "Each type's releases, their differences, and what waits.");
+  // Newer releases of CLI11 refuse a positional whose name the parent command already has.
+  CLI::App& retire = add_retire(releases, globals);
   CLI::Option* const only =
       releases.add_option("TYPE", *type, "Only this entity type.")->check(&check_is_given);
-  add_retire(releases, globals).excludes(only);
+  retire.excludes(only);
   add_release_check(releases, globals).excludes(only);
   releases.require_subcommand(0, 1);
   releases.callback([&globals, &releases, type] {
