@@ -238,12 +238,12 @@ class UnionReader:
             return value
         if is_map and self._rules.checked and len(self._records) > 1:
             return self._only_fit(self._parts, value)
-        if is_map and self._rules.stored and len(self._records) > 1:
-            # A member that was added since the write must not take another's data.
+        if is_map and len(self._records) > 1:
             exact = [part for part in self._records if part.record.fields.keys() == value.keys()]
             if len(exact) > 1:
                 self._warn_of_first_fit(exact)
-            elif exact:
+            elif exact and self._rules.stored:
+                # A member that was added since the write must not take another's data.
                 return self._only_fit(exact, value)
         failures: list[str] = []
         passes = self._takes_others and not is_map
@@ -259,12 +259,15 @@ class UnionReader:
         return value
 
     def _warn_of_first_fit(self, parts: list[RecordReader]) -> None:
-        """0.2.0 stored only the first of such members, and without its name."""
+        """0.2.0 stored only the first of such members, and a sender may not know of the union."""
         if not self._has_warned:
             self._has_warned = True
-            LOG.warning("a stored record without %r has the fields of %s, and is read as the first "
-                        "that fits; keep the oldest member of the union first", CLASS_KEY,
-                        " and ".join(part.record.name for part in parts))
+            origin, remedy = (
+                ("stored", "keep the oldest member of the union first") if self._rules.stored
+                else ("received", "mark the sender's classes with @shardbus.variant"))
+            LOG.warning("a %s record without %r has the fields of %s, and is read as the first "
+                        "that fits; %s", origin, CLASS_KEY,
+                        " and ".join(part.record.name for part in parts), remedy)
 
     def _only_fit(self, parts: Iterable[Reader], value: dict[Any, Any]) -> Any:
         fits, complete = [], []
