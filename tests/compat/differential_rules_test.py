@@ -25,3 +25,10 @@ TUPLE, LIST, SET = (["tuple", [ONE]], ["list", [ONE]], ["set", [ONE]])
 def test_the_verdict_on_a_tuple(then, later, now, expected):
     documented, adopted = [Conversion("tuple", "list")], [Conversion("list", "set")]
     assert verdict(TUPLE, then, now, later, documented, adopted) is expected
+
+
+@pytest.mark.parametrize("later, expected", [([SET], Verdict.SUPERSEDED), ([LIST], Verdict.CHANGED),
+                                             ([], Verdict.CHANGED)])
+def test_an_adoption_may_require_the_result_of_a_later_release(later, expected):
+    adopted = [Conversion("list", "set", as_released=True)]
+    assert verdict(LIST, LIST, SET, later, [], adopted) is expected

@@ -38,8 +38,13 @@ CONVERSIONS = (
     Conversion("hidden", "hidden", keeps_content=False),
     Conversion("omitted", "omitted", keeps_content=False),
 )
-# 0.3.0: "A field that is not stored keeps its value from New".
-ADOPTED = (Conversion("hidden", "hidden", "0.2.0", "stateWithNew", keeps_content=False),)
+ADOPTED = (
+    # 0.3.0: "A field that is not stored keeps its value from New".
+    Conversion("hidden", "hidden", "0.2.0", "stateWithNew", keeps_content=False),
+    # 0.3.0: an omitted field in a state from 0.2.0 "is empty, whatever New gives it". A map from
+    # New is emptied but not nil, and programs for that release may write to it.
+    Conversion("omitted", "omitted", "0.2.0", "stateWithNew", keeps_content=False),
+)
 LEAVES = (
     shape("uint64", "uint64(math.MaxUint64)"),
     shape("float64", "2.0", "math.NaN()", "math.Copysign(0, -1)"),

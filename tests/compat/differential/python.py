@@ -44,8 +44,13 @@ CONVERSIONS = (
     Conversion("deque", "list", "0.3.0", "message"),
     Conversion("record", "variant", "0.3.0"),
 )
-# 0.3.0 adds `$type` to a record in a union "if the members could be confused".
-ADOPTED = (Conversion("dict", "variant", "0.2.0"),)
+ADOPTED = (
+    # 0.3.0 adds `$type` to a record in a union "if the members could be confused".
+    Conversion("dict", "variant", "0.2.0"),
+    # 0.3.0 rebuilds the fields of a TypedDict. Two unnamed records with the same fields have the
+    # same bytes, so both become the first member of their union.
+    Conversion("dict", "record", "0.2.0", "message", as_released=True),
+)
 # A union of one of each has two members that may share a form on the wire.
 PLAIN = (
     shape("int", "0", "90"),

@@ -21,6 +21,7 @@ class Conversion(NamedTuple):
     releases: str = "0.1.0 0.2.0 0.3.0"
     places: str = "message state event"  # or the names of styles
     keeps_content: bool = True
+    as_released: bool = False  # it is adopted only if the whole result is that of a later release
 
     def applies(self, release: str, style: Style) -> bool:
         places = self.places.split()
@@ -80,7 +81,7 @@ def verdict(given: Tree, then: Tree, now: Tree, later: Sequence[Tree],
         return Verdict.SAME
     if any(other != then for other in later) and _loses_no_more(given, then, now):
         return Verdict.SUPERSEDED
-    if is_right(then, now, adopted):
+    if is_right(then, now, [one for one in adopted if now in later or not one.as_released]):
         return Verdict.SUPERSEDED
     return Verdict.CHANGED
 
