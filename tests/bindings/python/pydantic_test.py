@@ -16,6 +16,8 @@ from message_values_test import taking
 from msgpack import packb
 from shardbus.client import defined_types
 from shardbus.testing import Cluster
+from shardbus.values.convert import converter
+from shardbus.values.readers import Rules
 from stored_entity import (
     Refused,
     assigning,
@@ -204,3 +206,15 @@ def test_a_model_is_described_as_it_is_stored_and_as_it_is_sent():
     assert card[1][2] == [["kind", ["enum", "card"], True], ["last_four", "str", True],
                           ["at", "time", True], ["lastFour", "str", True]]
     assert cash == ["cash", "any", False]
+
+
+def test_models_that_differ_in_a_tag_are_not_reported_as_ambiguous(caplog):
+    class On(BaseModel):
+        kind: Literal["on"]
+
+    class Off(BaseModel):
+        kind: Literal["off"]
+
+    convert = converter(Union[On, Off], {}, Rules(), parameter=True)
+    assert convert({"kind": "off"}, "switch") == Off(kind="off")
+    assert not caplog.records
