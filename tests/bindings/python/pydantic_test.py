@@ -208,6 +208,18 @@ def test_a_model_is_described_as_it_is_stored_and_as_it_is_sent():
     assert cash == ["cash", "any", False]
 
 
+@pytest.mark.parametrize("first, second", [(str, str), (Literal["a", "b"], Literal["b"]),
+                                           (Literal["b"], str)])
+def test_models_without_distinct_tags_are_reported_as_ambiguous(first, second, caplog):
+    sale = pydantic.create_model("Sale", kind=(first, ...))
+    refund = pydantic.create_model("Refund", kind=(second, ...))
+    convert = converter(Union[sale, refund], {}, Rules(), parameter=True)
+    for _ in range(2):
+        assert convert({"kind": "b"}, "entry") == sale(kind="b")
+    (warning,) = caplog.messages
+    assert "Sale and Refund" in warning
+
+
 def test_models_that_differ_in_a_tag_are_not_reported_as_ambiguous(caplog):
     class On(BaseModel):
         kind: Literal["on"]

@@ -240,8 +240,10 @@ class UnionReader:
             return self._only_fit(self._parts, value)
         if is_map and len(self._records) > 1:
             exact = [part for part in self._records if part.record.fields.keys() == value.keys()]
-            # In a message, a model's validators may tell the members apart.
-            if len(exact) > 1 and (self._rules.stored or not exact[0].record.validates):
+            if not self._rules.stored:  # a model checks its tags only in a message
+                exact = [part for part in exact
+                         if all(value[name] in tags for name, tags in part.record.tags.items())]
+            if len(exact) > 1:
                 self._warn_of_first_fit(exact)
             elif exact and self._rules.stored:
                 # A member that was added since the write must not take another's data.

@@ -25,6 +25,7 @@ class Record(abc.ABC):
         self.fields = fields  # each has `default` and `default_factory`
         self.required = required
         self.aliases: dict[str, str] = {}
+        self.tags: dict[str, tuple[Any, ...]] = {}  # the only values that the class lets these have
         self.always_named = NAME_ATTRIBUTE in vars(cls)
         self.name: str = vars(cls).get(NAME_ATTRIBUTE, cls.__name__)
         members = {name: item for base in cls.__mro__ for name, item in vars(base).items()}
@@ -102,6 +103,8 @@ class _Model(Record):
         self.is_open = cls.model_config.get("extra") == "allow"
         self.aliases = {field.alias: name for name, field in fields.items()
                         if field.alias and field.alias not in fields}
+        self.tags = {name: typing.get_args(field.annotation) for name, field in fields.items()
+                     if typing.get_origin(field.annotation) is typing.Literal}
         aliased = any(field.validation_alias for field in fields.values())
         self._options = {"by_name": True} if aliased else {}  # which needs Pydantic 2.11
 
@@ -117,8 +120,7 @@ class _Model(Record):
         """False for a value that was drawn or changed in place, and for the tag of a union."""
         field = self.fields[name]
         if field.default_factory is None:
-            is_tag = (typing.get_origin(field.annotation) is typing.Literal
-                      and len(typing.get_args(field.annotation)) == 1)
+            is_tag = len(self.tags.get(name, ())) == 1
             return not is_tag and type(item) is type(field.default) and bool(item == field.default)
         if field.default_factory is type(item) and (record := record_of(item.__class__)):
             return not record.given_values(item)
