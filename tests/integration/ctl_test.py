@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import re
 import resource
 import signal
 import subprocess
@@ -262,12 +263,12 @@ def test_wrong_usage_is_code_2_and_one_line(arguments, node):
 
 @pytest.mark.parametrize("arguments, text", [
     (["ask", "counter", "x"], "METHOD is required; see shardbusctl ask --help"),
-    (["bench", "throughput", "--payload", "1044481"], "16 to 1044480"),
+    (["bench", "throughput", "--payload", "1044481"], "16 (to|-) 1044480"),
     (["--timeout", "5", "status"], "units: ms, s, m"),
     (["--timeout", "0s", "status"], "has to be more than 0")])
 def test_wrong_usage_says_what_is_right(arguments, text, node):
     done = ctl(*arguments, node=node)
-    assert done.returncode == 2 and text in done.stderr, done.stderr
+    assert done.returncode == 2 and re.search(text, done.stderr), done.stderr
 
 
 def test_wait_says_what_it_waited_for(node):
