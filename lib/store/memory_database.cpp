@@ -263,7 +263,7 @@ std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
       const Reminder& row = placed.row;
       if (row.due_ms <= query.to_due &&
           std::tie(row.due_ms, id) >= std::tie(query.from_due, query.from_id))
-        page.push_back({row.due_ms, id, row.payload, entity.revision});
+        page.push_back({row.due_ms, id, row.payload, query.with_revisions ? entity.revision : 0});
     }
   }
   std::ranges::sort(page);
@@ -286,6 +286,7 @@ JournalSlice MemoryDatabase::journal(const JournalRange& range) const {
   auto high = entity.events.upper_bound(range.highest);
   for (std::size_t bytes = 0; low != high && range.takes_more(slice.events.size(), bytes);)
     bytes += slice.events.emplace_back((range.backwards ? --high : low++)->second).data.size();
+  if (!range.needs_entity(slice.events)) return {.events = std::move(slice.events)};
   return slice;
 }
 

@@ -17,10 +17,16 @@ struct JournalRange {
     return events < limit && (events < 2 || bytes <= kBytes);
   }
 
+  [[nodiscard]] bool needs_entity(const std::vector<store::Event>& found) const {
+    return !events_suffice || found.empty() || found.front().revision != lowest;
+  }
+
   store::EntityKey entity{};
   std::uint64_t lowest = 0, highest = 0;
   std::uint32_t limit = 0;
   bool backwards = false;
+  // A slice that begins with the event `lowest` may lack the entity's `revision` and `has_state`.
+  bool events_suffice = false;
 };
 
 // As of one moment.

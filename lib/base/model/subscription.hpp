@@ -57,7 +57,8 @@ struct BacklogQuery {
   std::string from_id{};  // the lowest one wanted at that time
   std::int64_t to_due = 0;
   std::uint32_t limit = 1000;
-  bool every_entity = false;  // instead, only the ids of all that were ever written, erased or not
+  bool every_entity = false;   // instead, only the ids of all that were ever written, erased or not
+  bool with_revisions = true;  // otherwise they are 0, which spares a lookup for each row
 };
 
 // A second base of each built-in Store. Threads and callbacks are as for that.

@@ -197,7 +197,10 @@ JournalRange next_range(const Progress& progress, std::uint64_t committed) {
   const Cursor& cursor = progress.cursor;
   const bool is_bare = progress.confirmed && cursor.at.kind == Position::Kind::revision;
   const std::uint32_t own = cursor.has_begun() && !is_bare ? 1 : 0;
-  return {{}, reached_by(progress) + 1 - own, committed, progress.limit + own};
+  return {.lowest = reached_by(progress) + 1 - own,
+          .highest = committed,
+          .limit = progress.limit + own,
+          .events_suffice = true};
 }
 
 // The receiver refuses events that do not continue its cursor, so only those may be sent on a

@@ -64,10 +64,11 @@ void EventPublisher::send_reads(std::uint32_t database, Queue& queue) {
     const std::uint64_t count = std::min(unsent.last - unsent.first + 1, room);
     room -= count;
     reads.push_back({queue.entities.front(), unsent.first + count - 1});
-    ranges.push_back({{name.first, name.second, unsent.shard},
-                      unsent.first,
-                      reads.back().last,
-                      static_cast<std::uint32_t>(count)});
+    ranges.push_back({.entity = {name.first, name.second, unsent.shard},
+                      .lowest = unsent.first,
+                      .highest = reads.back().last,
+                      .limit = static_cast<std::uint32_t>(count),
+                      .events_suffice = true});
     queue.entities.pop_front();
   }
   queue.busy = true;

@@ -27,6 +27,7 @@ void BacklogScan::step() {
                            &DurableShard::database) == 0)
       return;
     query_ = Mark::query(subscription.source, subscription.number);
+    query_->with_revisions = false;
   }
   reading_ = true;
   auto done = [this, alive = weak_from_this(), now](const Result<std::vector<BacklogRow>>& rows) {

@@ -32,6 +32,47 @@ std::string journal_sql(const std::string& order) {
     ON place <= most AND (place <= 2 OR before <= $2::bigint))";
 }
 
+// One index scan for each range. A limit for each event bounds the bytes without a window function.
+constexpr const char* kConsecutiveSql = R"(SELECT p.*, k.part
+  FROM unnest($1::shardbus.event_write[]) k(part, type, id, lowest, highest, largest)
+  CROSS JOIN LATERAL (
+    SELECT revision, version, checksum, epoch, time_ms, data FROM shardbus.events
+    WHERE (type, id) = (k.type, k.id) AND revision BETWEEN lowest AND highest
+      AND length(data) <= largest OFFSET 0) p)";
+
+Rows query_ranges(Connection& db, std::size_t ranges, const char* sql, SqlValues values) {
+  constexpr std::size_t kFewRanges = 4;
+  return ranges <= kFewRanges ? db.query(sql, values) : db.query_with_new_plan(sql, values);
+}
+
+// How many events kConsecutiveSql has to find; 0 if it cannot answer for this range.
+std::uint64_t consecutive_count(const JournalRange& range) {
+  if (!range.events_suffice || range.backwards || range.lowest > range.highest) return 0;
+  return std::min<std::uint64_t>(range.limit, range.highest - range.lowest + 1);
+}
+
+// A slice stays empty if one of its events is missing or large.
+std::vector<JournalSlice> read_consecutive(
+    Connection& db, const RowTypes& row_types, const std::vector<JournalRange>& ranges,
+    const std::function<std::int64_t(const std::string&)>& number_of) {
+  std::vector<JournalSlice> slices(ranges.size());
+  RowArray wanted(row_types, "event_write");
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    const JournalRange& range = ranges[i];
+    if (const std::uint64_t count = consecutive_count(range); count > 0) {
+      wanted.add({i, number_of(range.entity.type), range.entity.id, range.lowest,
+                  range.lowest + count - 1, JournalRange::kBytes / count});
+    }
+  }
+  if (wanted.empty()) return slices;
+  Rows rows = query_ranges(db, ranges.size(), kConsecutiveSql, {wanted.value()});
+  while (rows.next()) add_event(rows, slices.at(rows.u64(6)));
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    if (slices[i].events.size() != consecutive_count(ranges[i])) slices[i] = {};
+  }
+  return slices;
+}
+
 // The usual plan gives the rows in order, but PostgreSQL would sort them again to promise that.
 void put_in_order(std::vector<Event>& events, bool backwards) {
   const auto precedes = [backwards](const Event& one, const Event& other) {
@@ -42,10 +83,10 @@ void put_in_order(std::vector<Event>& events, bool backwards) {
 
 // A move leaves a copy of its rows behind. The inner limit spares any plan a sort of all marks.
 constexpr const char* kBacklogSql = R"(
-  SELECT due_ms, id, payload, greatest(
+  SELECT due_ms, id, payload, CASE WHEN $6::bigint = 0 THEN 0 ELSE greatest(
       (SELECT revision FROM shardbus.entities WHERE (type, id) = ($1::bigint, r.id)),
       (SELECT revision FROM shardbus.events WHERE (type, id) = ($1, r.id)
-       ORDER BY revision DESC LIMIT 1))
+       ORDER BY revision DESC LIMIT 1)) END
   FROM (
     WITH here AS NOT MATERIALIZED (
       SELECT due_ms, id, payload FROM shardbus.reminders
@@ -62,22 +103,19 @@ constexpr const char* kBacklogSql = R"(
 std::vector<JournalSlice> read_journal_slices(
     Connection& db, const RowTypes& row_types, const std::vector<JournalRange>& ranges,
     const std::function<std::int64_t(const std::string&)>& number_of) {
-  constexpr std::size_t kFewRanges = 4;
   static const std::string kForwards = journal_sql(""), kBackwards = journal_sql(" DESC");
-  std::vector<JournalSlice> slices(ranges.size());
+  std::vector<JournalSlice> slices = read_consecutive(db, row_types, ranges, number_of);
   for (const bool backwards : {false, true}) {
     RowArray wanted(row_types, "event_write");
     for (std::size_t i = 0; i < ranges.size(); ++i) {
       const JournalRange& range = ranges[i];
-      if (range.backwards != backwards) continue;
+      if (range.backwards != backwards || !slices[i].events.empty()) continue;
       wanted.add({i, number_of(range.entity.type), range.entity.id, range.lowest, range.highest,
                   range.limit});
     }
     if (wanted.empty()) continue;
     const char* const sql = (backwards ? kBackwards : kForwards).c_str();
-    const SqlValues values{wanted.value(), JournalRange::kBytes};
-    Rows rows =
-        ranges.size() <= kFewRanges ? db.query(sql, values) : db.query_with_new_plan(sql, values);
+    Rows rows = query_ranges(db, ranges.size(), sql, {wanted.value(), JournalRange::kBytes});
     while (rows.next()) {
       JournalSlice& slice = slices.at(rows.u64(8));
       slice.revision = rows.u64(6);
@@ -96,8 +134,9 @@ std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
     return read_backlog_rows(db.query("SELECT 0, o_id, '', 0 FROM shardbus.scan_ids($1, $2, $3)",
                                       {type, query.from_id, query.limit}));
   }
-  return read_backlog_rows(db.query_with_new_plan(
-      kBacklogSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
+  return read_backlog_rows(
+      db.query_with_new_plan(kBacklogSql, {type, query.from_due, query.from_id, query.to_due,
+                                           query.limit, std::int64_t{query.with_revisions}}));
 }
 
 }  // namespace shardbus::store::postgresql

@@ -7,12 +7,7 @@ namespace shardbus::store::sqlite {
 
 inline JournalSlice read_journal_slice(Connection& db, std::int64_t type,
                                        const JournalRange& range) {
-  Rows entity = db.query(
-      "SELECT revision, typeof(state) <> 'null' FROM entities LEFT JOIN states USING (entity) "
-      "WHERE type = ? AND id = ?",
-      {type, range.entity.id});
-  if (!entity.next()) return {};
-  JournalSlice slice{entity.u64(0), entity.u64(1) != 0};
+  JournalSlice slice;
   Rows rows =
       db.query(range.backwards
                    ? "SELECT revision, version, checksum, epoch, time_ms, data FROM events "
@@ -24,13 +19,22 @@ inline JournalSlice read_journal_slice(Connection& db, std::int64_t type,
     add_event(rows, slice);
     bytes += slice.events.back().data.size();
   }
+  if (!range.needs_entity(slice.events)) return slice;
+  Rows entity = db.query(
+      "SELECT revision, typeof(state) <> 'null' FROM entities LEFT JOIN states USING (entity) "
+      "WHERE type = ? AND id = ?",
+      {type, range.entity.id});
+  if (!entity.next()) return {};
+  slice.revision = entity.u64(0);
+  slice.has_state = entity.u64(1) != 0;
   return slice;
 }
 
 inline std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                                  const BacklogQuery& query) {
   static constexpr const char* kSql = R"(
-    SELECT due_ms, id, payload, (SELECT revision FROM entities WHERE type = ?1 AND id = r.id)
+    SELECT due_ms, id, payload,
+      CASE WHEN ?6 THEN (SELECT revision FROM entities WHERE type = ?1 AND id = r.id) ELSE 0 END
     FROM reminders r INDEXED BY reminders_by_time
     WHERE type = ?1 AND due_ms BETWEEN ?2 AND ?4 AND (due_ms > ?2 OR id >= ?3)
     ORDER BY due_ms, id LIMIT ?5)";
@@ -39,8 +43,8 @@ inline std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t ty
         "SELECT 0, id, NULL, 0 FROM entities WHERE type = ? AND id >= ? ORDER BY id LIMIT ?",
         {type, query.from_id, query.limit}));
   }
-  return read_backlog_rows(
-      db.query(kSql, {type, query.from_due, query.from_id, query.to_due, query.limit}));
+  return read_backlog_rows(db.query(kSql, {type, query.from_due, query.from_id, query.to_due,
+                                           query.limit, std::int64_t{query.with_revisions}}));
 }
 
 }  // namespace shardbus::store::sqlite
