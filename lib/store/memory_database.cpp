@@ -126,16 +126,22 @@ std::vector<Outcome> MemoryDatabase::commit(const Commit& commit) {
   const bool changes = has_changes(commit);
   if (changes && commit.number == last.number) return last.outcomes;
   const bool overtaken = commit.number < last.number;
+  const std::int64_t now = clock_();
   std::vector<Outcome> outcomes;
   outcomes.reserve(commit.shards.size());
   for (const ShardCommit& shard : commit.shards) {
-    outcomes.push_back(overtaken && has_changes(shard) ? Outcome::stale : commit_shard(shard));
+    outcomes.push_back(overtaken && has_changes(shard) ? Outcome::stale : commit_shard(shard, now));
   }
-  if (changes && !overtaken) last = {commit.number, outcomes};
+  if (changes && !overtaken) last = {commit.number, now, outcomes};
   return outcomes;
 }
 
-Outcome MemoryDatabase::commit_shard(const ShardCommit& shard) {
+std::int64_t MemoryDatabase::commit_time(const Commit& commit) {
+  const LastCommit& last = writers_[commit.writer];
+  return last.number == commit.number ? last.time_ms : 0;
+}
+
+Outcome MemoryDatabase::commit_shard(const ShardCommit& shard, std::int64_t now) {
   const Fence& fence = shard.fence;
   if (!holds(fence)) return Outcome::stale;
   for (const EntityWrite& write : shard.writes) {
@@ -143,13 +149,12 @@ Outcome MemoryDatabase::commit_shard(const ShardCommit& shard) {
       return Outcome::conflict;
     }
   }
-  for (const EntityWrite& write : shard.writes) apply(fence, write);
+  for (const EntityWrite& write : shard.writes) apply(fence, write, now);
   if (shard.release) types_[fence.type].leases[fence.shard].expires_ms = 0;
   return Outcome::committed;
 }
 
-void MemoryDatabase::apply(const Fence& fence, const EntityWrite& write) {
-  const std::int64_t now = clock_();
+void MemoryDatabase::apply(const Fence& fence, const EntityWrite& write, std::int64_t now) {
   MemoryType& type = types_[fence.type];
   MemoryEntity& entity = type.entities[write.id];
   if (entity.revision != write.revision) entity.epoch = fence.epoch;

@@ -72,6 +72,7 @@ class MemoryDatabase : public Session {
                               const std::vector<LeaseRequest>& requests) override;
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override;
   std::vector<Outcome> commit(const Commit& commit) override;
+  std::int64_t commit_time(const Commit& commit) override;
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override;
   Partition newest_partition(const std::string& name, const std::string& layout) override;
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override;
@@ -96,16 +97,17 @@ class MemoryDatabase : public Session {
  protected:
   // Tests override these to break a rule, or to observe every write.
   [[nodiscard]] virtual bool holds(const Fence& fence) const;
-  virtual void apply(const Fence& fence, const EntityWrite& write);
+  virtual void apply(const Fence& fence, const EntityWrite& write, std::int64_t now);
 
  private:
   struct LastCommit {
     std::uint64_t number = 0;
+    std::int64_t time_ms = 0;
     std::vector<Outcome> outcomes;
   };
 
   [[nodiscard]] JournalSlice journal(const JournalRange& range) const;
-  Outcome commit_shard(const ShardCommit& shard);
+  Outcome commit_shard(const ShardCommit& shard, std::int64_t now);
   // Empty ones for what does not exist.
   [[nodiscard]] const MemoryType& type_of(const std::string& name) const;
   [[nodiscard]] const MemoryEntity& entity_of(const std::string& type, const std::string& id) const;

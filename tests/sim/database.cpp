@@ -99,7 +99,8 @@ class Database::Audited final : public store::MemoryDatabase {
     return MemoryDatabase::holds({fence.type, fence.shard, current});
   }
 
-  void apply(const store::Fence& fence, const store::EntityWrite& write) override {
+  void apply(const store::Fence& fence, const store::EntityWrite& write,
+             std::int64_t now) override {
     const Grant& grant = grants_[{fence.type, fence.shard}];
     if (fence.epoch != grant.epoch || writer_ != grant.holder) {
       owner_.ledger_.fail(to_text(NodeKey{writer_}) +
@@ -107,9 +108,9 @@ class Database::Audited final : public store::MemoryDatabase {
                           to_text(NodeKey{grant.holder}) + " has " + std::to_string(grant.epoch));
     }
     if (owner_.config_.breaks.concerns_subscriptions()) {
-      MemoryDatabase::apply(fence, with_breaks(write));
+      MemoryDatabase::apply(fence, with_breaks(write), now);
     } else {
-      MemoryDatabase::apply(fence, write);
+      MemoryDatabase::apply(fence, write, now);
     }
     if (owner_.observer_) owner_.observer_(fence, write);
   }

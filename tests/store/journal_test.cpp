@@ -1,9 +1,12 @@
-// A store gives the same events and marks whichever lookups a reader spares it.
+// A store gives the same events and marks whichever lookups a reader spares it, and so does a copy
+// of a journal's end.
 #include <gtest/gtest.h>
 
 #include <shardbus/databases.hpp>
 #include "base/model/journal.hpp"
 #include "base/model/subscription.hpp"
+#include "base/random.hpp"
+#include "core/journal/event_tail.hpp"
 #include "store/caller.hpp"
 #include "store/databases.hpp"
 
@@ -15,15 +18,25 @@ using EventSizes = std::map<std::uint64_t, std::size_t>;  // by revision
 class Journals : public testing::TestWithParam<std::string> {
  public:
   TemporaryFolder folder;
-  Caller node{
-      open_url(GetParam() == "sqlite" ? "sqlite:" + folder / "data" : server("new_database"))};
+  Caller node{open_url(url())};
   Fence fence = node.own(0);
 
+  [[nodiscard]] std::string url() const {
+    if (GetParam() == "postgresql") return server("new_database");
+    return GetParam() == "sqlite" ? "sqlite:" + folder / "data" : "memory:";
+  }
+  [[nodiscard]] std::shared_ptr<JournalReader> journals() const {
+    auto* const set = dynamic_cast<DatabaseSet*>(node.store.get());
+    return std::dynamic_pointer_cast<JournalReader>(set != nullptr ? set->database(0) : node.store);
+  }
+  [[nodiscard]] Store::Timed<Outcome> commit(std::shared_ptr<const Commit> commit) const {
+    Pending<Store::Timed<Outcome>> pending;
+    journals()->commit_with_time(std::move(commit), pending.done());
+    return pending.get();
+  }
   [[nodiscard]] std::vector<JournalSlice> read(const std::vector<JournalRange>& ranges) const {
     Pending<std::vector<JournalSlice>> pending;
-    auto* const set = dynamic_cast<DatabaseSet*>(node.store.get());
-    const std::shared_ptr<Store> database = set != nullptr ? set->database(0) : node.store;
-    dynamic_cast<JournalReader&>(*database).read_journals(ranges, pending.done());
+    journals()->read_journals(ranges, pending.done());
     return pending.get();
   }
   [[nodiscard]] std::vector<BacklogRow> read(const BacklogQuery& query) const {
@@ -32,7 +45,7 @@ class Journals : public testing::TestWithParam<std::string> {
     return pending.get();
   }
 };
-INSTANTIATE_TEST_SUITE_P(Stores, Journals, testing::Values("sqlite", "postgresql"));
+INSTANTIATE_TEST_SUITE_P(Stores, Journals, testing::Values("memory", "sqlite", "postgresql"));
 
 void expect_slice(const EventSizes& stored, const JournalRange& range, const JournalSlice& slice) {
   SCOPED_TRACE(testing::Message() << range.limit << " of " << range.lowest << " to "
@@ -75,6 +88,80 @@ TEST_P(Journals, EveryRangeOfAHistoryWithHolesAndLargeEvents) {
     for (std::size_t i = 0; i < ranges.size(); ++i) expect_slice(stored, ranges[i], slices.at(i));
     expect_slice(stored, ranges.back(), read(std::vector{ranges.back()}).at(0));
   }
+}
+
+// Enough for PostgreSQL to report the time of their commit.
+EntityWrite many_events(std::string id, std::uint64_t after) {
+  EntityWrite write{std::move(id), after, after};
+  while (write.events.size() < 32) write.events.push_back({++write.revision, 1, "event"});
+  return write;
+}
+
+TEST_P(Journals, ACommitAndItsRepeatReportTheTimeOfAllTheirEvents) {
+  const auto first = node.next({{fence, {many_events("a", 0), many_events("b", 0)}},
+                                {node.own(1), {many_events("c", 0)}}});
+  const Store::Timed<Outcome> done = commit(first);
+  ASSERT_EQ(done.results, Outcomes(2, Outcome::committed));
+  for (const char* id : {"a", "b", "c"}) {
+    for (const Event& event : node.events(id)) EXPECT_EQ(event.time_ms, done.now_ms);
+  }
+  eventually([&] { return node.start_acquire({}).get().now_ms > done.now_ms; });
+  EXPECT_EQ(commit(first).now_ms, done.now_ms);
+  EXPECT_GT(commit(node.next({{fence, {many_events("a", 32)}}})).now_ms, done.now_ms);
+  EXPECT_EQ(commit(first).now_ms, 0);
+}
+
+EntityWrite random_write(Random& random, std::uint64_t after) {
+  EntityWrite write{"a", after, after};
+  for (std::uint64_t left = random.below(5); left > 0; --left) {
+    const std::size_t size = random.chance(0.1) ? JournalRange::kBytes / 2 : random.below(30);
+    write.events.push_back({++write.revision, 1, std::string(size, 'x')});
+    if (random.chance(0.05)) write.state = State{++write.revision};  // an erase
+  }
+  if (random.chance(0.2)) write.remove_events_to = random.below(write.revision + 1);
+  std::erase_if(write.events, [&](auto& one) { return one.revision <= write.remove_events_to; });
+  return write;
+}
+
+auto contents_of(const JournalSlice& slice) {
+  std::vector<std::tuple<std::uint64_t, std::uint32_t, std::size_t, std::uint64_t, std::int64_t>>
+      events;
+  events.reserve(slice.events.size());
+  for (const Event& one : slice.events)
+    events.emplace_back(one.revision, one.version, one.data.size(), one.epoch, one.time_ms);
+  return std::pair(slice.revision, events);
+}
+
+TEST_P(Journals, WhateverATailAnswersIsWhatTheStoreHas) {
+  Random random(7);
+  core::EventTail tail;
+  std::uint64_t revision = 0;
+  int answered = 0;
+  for (std::uint64_t round = 0; round < 100; ++round) {
+    const EntityWrite write = random_write(random, revision);
+    const auto done = commit(node.next({{fence, {write, many_events("other", round * 32)}}}));
+    ASSERT_EQ(done.results, Outcomes{Outcome::committed});
+    tail.apply(write, fence.epoch, done.now_ms);
+    revision = write.revision;
+    if (random.chance(0.2)) tail.drop_to(random.below(revision + 1));
+    std::vector<JournalRange> ranges;
+    for (int i = 0; i < 20; ++i) {
+      const std::uint64_t lowest = revision + 1 - random.below(std::min(revision + 2, 12UL));
+      ranges.push_back({{node.type, "a"},
+                        lowest,
+                        lowest + random.below(12) - std::min(lowest, 1UL),
+                        static_cast<std::uint32_t>(random.between(1, 12)),
+                        random.chance(0.1)});
+    }
+    const std::vector<JournalSlice> stored = read(ranges);
+    for (std::size_t i = 0; i < ranges.size(); ++i) {
+      const std::optional<JournalSlice> recent = tail.read(ranges[i]);
+      if (!recent) continue;
+      ASSERT_EQ(contents_of(*recent), contents_of(stored.at(i))) << "round " << round;
+      ++answered;
+    }
+  }
+  EXPECT_GT(answered, 500);
 }
 
 TEST_P(Journals, ABacklogHasRevisionsOnlyOnRequest) {

@@ -25,14 +25,14 @@ struct JournalRange {
   std::uint64_t lowest = 0, highest = 0;
   std::uint32_t limit = 0;
   bool backwards = false;
-  // A slice that begins with the event `lowest` may lack the entity's `revision` and `has_state`.
+  // A slice that begins with the event `lowest` may lack the entity's `revision`.
   bool events_suffice = false;
 };
 
 // As of one moment.
 struct JournalSlice {
   std::uint64_t revision = 0;  // of the entity
-  bool has_state = false;
+  bool has_state = false;      // it may be wrong if the slice begins with the event `lowest`
   std::vector<store::Event> events{};
   Status fault{};  // store_corrupt: one of them is damaged
 };
@@ -44,6 +44,10 @@ class JournalReader {
   // Reads no state, so its cost does not depend on the size of an entity.
   virtual void read_journals(std::vector<JournalRange> ranges,
                              Store::Done<std::vector<JournalSlice>> done) = 0;
+  // Like Store::commit, and `now_ms` is the time of the commit's events, even for a repeat. That is
+  // 0 if it is unknown, or if finding it out would cost more than reading those events.
+  virtual void commit_with_time(std::shared_ptr<const store::Commit> commit,
+                                Store::Done<Store::Timed<store::Outcome>> done) = 0;
 };
 
 }  // namespace shardbus

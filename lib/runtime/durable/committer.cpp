@@ -109,13 +109,44 @@ std::unique_ptr<Batch> Committer::take(DurableShard& shard) {
   return std::move(shard.open);
 }
 
+bool Committer::has_readers(const Record& record, const store::EntityWrite& write) const {
+  return !write.events.empty() &&
+         ((record.positions && parts_.table.subscriptions().sends(record.shard.type())) ||
+          parts_.followers.follows(record));
+}
+
+bool Committer::has_readers() const {
+  for (std::size_t i = 0; i < batches_.size(); ++i) {
+    const Batch& batch = *batches_[i];
+    if (batch.shard.sent != &batch ||
+        batch.shard.entities.kind.behaviour.persistence != Persistence::events)
+      continue;
+    const std::vector<store::EntityWrite>& writes = commit_->shards[i].writes;
+    for (std::size_t at = 0; at < writes.size(); ++at) {
+      if (has_readers(*batch.records[at].lock(), writes[at])) return true;
+    }
+  }
+  return false;
+}
+
+// An event's cursor has the time of its commit, so only with that can it be served from memory.
 void Committer::send() {
   retry_at_ = kNever;
-  const auto done = [this](Result<std::vector<store::Outcome>> result) {
-    result ? on_outcomes(*result) : on_failure(result.error());
+  const auto done = [this](const auto& result) {
+    if (!result) {
+      on_failure(result.error());
+    } else if constexpr (requires { result->now_ms; }) {
+      on_outcomes(result->results, result->now_ms);
+    } else {
+      on_outcomes(*result, 0);
+    }
     parts_.entities.unpause(Pause::no_credit);
   };
-  parts_.link.database(database_)->commit(commit_, parts_.link.after_commit(database_, done));
+  const std::shared_ptr<Store> store = parts_.link.database(database_);
+  auto then = parts_.link.after_commit(database_, done);
+  auto* const journal = has_readers() ? dynamic_cast<JournalReader*>(store.get()) : nullptr;
+  if (journal != nullptr) return journal->commit_with_time(commit_, std::move(then));
+  store->commit(commit_, std::move(then));
 }
 
 // The store recognises a repeated commit, so a retry also finds out an unknown outcome.
@@ -172,7 +203,7 @@ void Committer::on_refusal(const Status& error) {
   finish(0);
 }
 
-void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
+void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes, std::int64_t time_ms) {
   context_.count(Count::commits);
   context_.meters.commit.add(context_.exact_time() - sent_);
   const std::uint64_t writes = writes_of(*commit_);
@@ -182,7 +213,7 @@ void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
     Batch& batch = *batches_[i];
     if (outcomes.at(i) == store::Outcome::committed) {
       failing_ = failing_ && batch.records.empty();
-      release(batch, commit_->shards[i]);
+      release(batch, commit_->shards[i], time_ms);
       if (!batch.writes.empty())
         resending_.push_front({std::move(batches_[i]), commit_->shards[i].fence});
       continue;
@@ -201,7 +232,7 @@ void Committer::on_outcomes(const std::vector<store::Outcome>& outcomes) {
 }
 
 // The lease may have been lost since; the replies are true all the same.
-void Committer::release(Batch& batch, const store::ShardCommit& committed) {
+void Committer::release(Batch& batch, const store::ShardCommit& committed, std::int64_t time_ms) {
   const bool current = batch.shard.sent == &batch;
   const bool whole = batch.writes.empty();
   if (current && whole) batch.shard.sent = nullptr;
@@ -212,10 +243,13 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed) {
     Record& record = *batch.records[i].lock();
     batch.shard.failures = 0;
     --record.uncommitted;
-    record.committed_revision = committed.writes[i].revision;
+    const store::EntityWrite& write = committed.writes[i];
+    record.committed_revision = write.revision;
+    if (const bool keeps = time_ms != 0 && has_readers(record, write); keeps || record.tail)
+      parts_.recent.on_committed(record.tail, write, committed.fence.epoch, keeps ? time_ms : 0);
     if (record.positions) parts_.table.subscriptions().on_committed(record);
-    parts_.followers.on_committed(record, committed.writes[i]);
-    parts_.outbox.on_committed(record, committed.writes[i].outbox);
+    parts_.followers.on_committed(record, write);
+    parts_.outbox.on_committed(record, write.outbox);
     const Cell* const cell = batch.shard.entities.cells.find(record.id);
     if (cell == nullptr) {
       parts_.table.may_evict(record);

@@ -24,6 +24,7 @@ class Committer {
     Dispatcher& dispatcher;
     RefusedWrites& refusals;
     Followers& followers;
+    RecentEvents& recent;
   };
   // With `small`, the committer of that lane, this one has the large lane.
   Committer(DataContext& context, Parts parts, std::uint32_t database,
@@ -54,6 +55,8 @@ class Committer {
   void take_new(store::Commit& commit);
   void take_part(store::Commit& commit);
   std::unique_ptr<Batch> take(DurableShard& shard);
+  [[nodiscard]] bool has_readers(const Record& record, const store::EntityWrite& write) const;
+  [[nodiscard]] bool has_readers() const;
   void send();
   void finish(std::uint64_t rows);
   // For how long it has had a commit in flight, in all.
@@ -62,8 +65,9 @@ class Committer {
   }
   void on_failure(const Status& error);
   void on_refusal(const Status& error);
-  void on_outcomes(const std::vector<store::Outcome>& outcomes);
-  void release(Batch& batch, const store::ShardCommit& committed);
+  // `time_ms` is that of the commit's events, or 0.
+  void on_outcomes(const std::vector<store::Outcome>& outcomes, std::int64_t time_ms);
+  void release(Batch& batch, const store::ShardCommit& committed, std::int64_t time_ms);
   void bounce(std::unique_ptr<Batch> batch, const store::ShardCommit& refused);
   void discard(Batch& batch, Errc code, const std::string& why);
 

@@ -72,7 +72,7 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
 
 void DurableRuntime::add_databases() {
   const Committer::Parts parts{entities_.table,      link_,     table_,    leases_, outbox_,
-                               entities_.dispatcher, refusals_, followers_};
+                               entities_.dispatcher, refusals_, followers_, recent_};
   for (auto next = static_cast<std::uint32_t>(scans_.size()); next < table_.databases(); ++next) {
     scans_.emplace_back(read_parts(), loader_, next);
     const Committer& small = committers_.emplace_back(context_, parts, next);

@@ -16,6 +16,7 @@
 #include "runtime/durable/event_cache.hpp"
 #include "runtime/durable/narrowed_entity.hpp"
 #include "runtime/durable/patch_log.hpp"
+#include "runtime/durable/recent_events.hpp"
 #include "runtime/durable/stored_history.hpp"
 #include "runtime/durable/subscription_port.hpp"
 #include "runtime/entity/entity_table.hpp"
@@ -126,6 +127,7 @@ struct Record : std::enable_shared_from_this<Record> {
   std::unique_ptr<RecordPositions> positions;
   std::unique_ptr<PatchLog> patches;
   std::unique_ptr<EventCache> events;  // from a rollback until its cell is removed
+  RecentEvents::Tail tail;             // null unless its events have had a reader
   std::unique_ptr<std::string> view;   // as JSON; null or empty: none
 };
 

@@ -1,5 +1,7 @@
 #include "runtime/durable/event_publisher.hpp"
 
+#include "runtime/durable/journal_read.hpp"
+
 namespace shardbus::runtime {
 
 void EventPublisher::on_committed(const Record& record, const store::EntityWrite& write) {
@@ -23,13 +25,14 @@ void EventPublisher::on_committed(const Record& record, const store::EntityWrite
   Unsent& unsent = entity->second;
   // A database that has lost commits gives out their revisions again.
   if (write.expected_revision < unsent.last) sink_.lose_count();
-  unsent = {unsent.first, std::max(unsent.last, write.revision), shard.number, shard.database};
+  unsent = {unsent.first, std::max(unsent.last, write.revision), shard.number, shard.database,
+            record.tail};
   if (added) queues_[shard.database].entities.push_back(entity);
   sink_.set_waiting(waiting_.size());
 }
 
 std::uint64_t EventPublisher::first_needed(const Record& record) const {
-  if (!sink_.takes(record.shard.type()) || !sink_.has_subscribers()) return UINT64_MAX;
+  if (!publishes(record)) return UINT64_MAX;
   const auto found = waiting_.find({record.shard.type(), record.id});
   return found == waiting_.end() ? record.committed_revision + 1 : found->second.first;
 }
@@ -57,18 +60,19 @@ void EventPublisher::send_reads(std::uint32_t database, Queue& queue) {
   constexpr std::size_t kEntitiesPerCall = 256;
   constexpr std::uint64_t kEventsPerCall = 4096;
   std::vector<Read> reads;
-  std::vector<JournalRange> ranges;
+  JournalRead journals;
   std::uint64_t room = kEventsPerCall;
   while (!queue.entities.empty() && reads.size() < kEntitiesPerCall && room > 0) {
     const auto& [name, unsent] = *queue.entities.front();
     const std::uint64_t count = std::min(unsent.last - unsent.first + 1, room);
     room -= count;
     reads.push_back({queue.entities.front(), unsent.first + count - 1});
-    ranges.push_back({.entity = {name.first, name.second, unsent.shard},
-                      .lowest = unsent.first,
-                      .highest = reads.back().last,
-                      .limit = static_cast<std::uint32_t>(count),
-                      .events_suffice = true});
+    journals.add({.entity = {name.first, name.second, unsent.shard},
+                  .lowest = unsent.first,
+                  .highest = reads.back().last,
+                  .limit = static_cast<std::uint32_t>(count),
+                  .events_suffice = true},
+                 unsent.tail.lock().get());
     queue.entities.pop_front();
   }
   queue.busy = true;
@@ -80,10 +84,7 @@ void EventPublisher::send_reads(std::uint32_t database, Queue& queue) {
       on_slice(reads[i], slices ? slices->at(i) : failed);
     sink_.set_waiting(waiting_.size());
   };
-  const auto reader = std::dynamic_pointer_cast<JournalReader>(link_.database(database));
-  if (reader == nullptr)
-    return done(Status(Errc::config_mismatch, "a custom store cannot be published"));
-  reader->read_journals(std::move(ranges), link_.completions()->into_pass(std::move(done)));
+  std::move(journals).send(link_, database, std::move(done));
 }
 
 // A slice may end early for its size. An empty one says that the whole range is gone.

@@ -10,8 +10,8 @@
 
 namespace shardbus::runtime {
 
-// Events are read back, because only the store knows their cursors. So a waiting entity costs a
-// range of revisions, however many events it has, and no writer ever waits for a subscriber.
+// A waiting entity costs a range of revisions, however many events it has, so no writer ever waits
+// for a subscriber. Events that have left the entity's tail meanwhile are read from the store.
 // A committed event is true whoever owns its shard, so these reads need no lease.
 class EventPublisher {
  public:
@@ -21,6 +21,9 @@ class EventPublisher {
   EventPublisher(DataContext& context, StoreLink& link)
       : context_(context), link_(link), sink_(*context.config.event_sink) {}
 
+  [[nodiscard]] bool publishes(const Record& record) const {
+    return sink_.takes(record.shard.type()) && sink_.has_subscribers();
+  }
   void on_committed(const Record& record, const store::EntityWrite& write);
   // The lowest revision that may still have to be read; UINT64_MAX if there is none.
   [[nodiscard]] std::uint64_t first_needed(const Record& record) const;
@@ -31,6 +34,7 @@ class EventPublisher {
   struct Unsent {
     std::uint64_t first = 0, last = 0;      // revisions
     std::uint32_t shard = 0, database = 0;  // of the last commit
+    std::weak_ptr<const core::EventTail> tail{};
   };
   using Entities = std::map<std::pair<std::string, std::string>, Unsent>;  // by type and id
   struct Read {

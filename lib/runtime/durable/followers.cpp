@@ -2,6 +2,7 @@
 
 #include "core/journal/paging.hpp"
 #include "runtime/durable/checked_asker.hpp"
+#include "runtime/durable/journal_read.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -156,7 +157,7 @@ void Followers::send_reads(std::uint32_t database) {
   constexpr std::size_t kReadsPerCall = 32;
   Queue& queue = queues_[database];
   std::vector<Read> reads;
-  std::vector<JournalRange> ranges;
+  JournalRead journals;
   for (; !queue.readers.empty() && reads.size() < kReadsPerCall; queue.readers.pop_front()) {
     const std::shared_ptr<Reader> reader = queue.readers.front().lock();
     if (reader == nullptr || !may_go_on(*reader)) continue;
@@ -170,8 +171,9 @@ void Followers::send_reads(std::uint32_t database) {
       continue;
     }
     reads.push_back({reader, committed, entity->commits});
-    ranges.push_back(core::range_for(reader->request, committed));
-    ranges.back().entity = {shard.type(), entity->id, shard.number};
+    JournalRange range = core::range_for(reader->request, committed);
+    range.entity = {shard.type(), entity->id, shard.number};
+    journals.add(std::move(range), record != nullptr ? record->tail.get() : nullptr);
   }
   if (reads.empty()) return;
   queue.busy = true;
@@ -183,8 +185,7 @@ void Followers::send_reads(std::uint32_t database) {
              : answer(*reads[i].reader, slices.error());
     }
   };
-  dynamic_cast<JournalReader&>(*link_.database(database))
-      .read_journals(std::move(ranges), link_.completions()->into_pass(std::move(done)));
+  std::move(journals).send(link_, database, std::move(done));
 }
 
 void Followers::on_slice(const Read& read, JournalSlice slice) {

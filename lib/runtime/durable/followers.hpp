@@ -9,8 +9,8 @@
 
 namespace shardbus::runtime {
 
-// Every ask gets one answer. Events come from the store, so no entity is loaded or activated, and a
-// commit only says when to read. Equal requests share a read.
+// Every ask gets one answer. Events come from a JournalRead, so no entity is loaded or activated,
+// and a commit only says when to read. Equal requests share a read.
 //
 // The events in a page are true whoever owns the shard. What the store lacks is true only of the
 // shard's current database, so any answer that depends on it waits for a check of the lease.
@@ -33,6 +33,11 @@ class Followers {
 
   // The shard may still lack its lease. After an error, the ask has not been answered.
   Status on_ask(DurableShard& shard, const wire::Message& ask);
+  // Whether the entity's next events are likely to be read, by a follower or for the PUB port.
+  [[nodiscard]] bool follows(const Record& record) const {
+    return entities_.contains({record.shard.entities.key(), record.id}) ||
+           (publisher_ && publisher_->publishes(record));
+  }
   void on_committed(const Record& record, const store::EntityWrite& write) {
     if (publisher_) publisher_->on_committed(record, write);
     if (!entities_.empty()) wake(record);

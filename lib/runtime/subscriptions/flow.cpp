@@ -1,5 +1,6 @@
 #include "runtime/subscriptions/flow.hpp"
 
+#include "runtime/durable/journal_read.hpp"
 #include "wire/error_codec.hpp"
 #include "wire/text.hpp"
 #include "wire/workforce_codec.hpp"
@@ -179,9 +180,9 @@ Time Flow::next_deadline() const {
 void Flow::read(std::uint32_t database) {
   Queue& waiting = queues_[database];
   std::vector<std::pair<std::weak_ptr<Lane>, std::uint64_t>> readers;  // with their revisions
-  std::vector<JournalRange> ranges;
+  runtime::JournalRead journals;
   for (std::size_t left = window_.room();
-       left > 0 && !waiting.lanes.empty() && ranges.size() < sources_per_read_;
+       left > 0 && !waiting.lanes.empty() && readers.size() < sources_per_read_;
        waiting.lanes.pop_front()) {
     const LanePtr lane = if_served(waiting.lanes.front());
     if (lane == nullptr) continue;
@@ -197,14 +198,15 @@ void Flow::read(std::uint32_t database) {
       if (std::exchange(lane->epoch, record.shard.epoch) != record.shard.epoch)
         progress.search.reset();
       progress.limit = std::min(progress.limit, static_cast<std::uint32_t>(window_.size()));
-      JournalRange& range = ranges.emplace_back(next_range(progress, record.committed_revision));
+      JournalRange range = next_range(progress, record.committed_revision);
       range.entity = {record.shard.type(), record.id, record.shard.number};
       readers.emplace_back(lane, record.committed_revision);
       left -= std::clamp<std::size_t>(range.highest - std::min(range.lowest, range.highest), 1,
                                       std::min<std::size_t>(left, progress.limit));
+      journals.add(std::move(range), record.tail.get());
     }
   }
-  if (ranges.empty()) return;
+  if (readers.empty()) return;
   waiting.reading = true;
   ++open_;
   auto done = [this, alive = weak_from_this(), database,
@@ -222,8 +224,7 @@ void Flow::read(std::uint32_t database) {
       slices ? on_slice(lane, readers[i].second, std::move(slices->at(i))) : back_off(lane);
     }
   };
-  dynamic_cast<JournalReader&>(*parts_.link.database(database))
-      .read_journals(std::move(ranges), parts_.link.completions()->into_pass(std::move(done)));
+  std::move(journals).send(parts_.link, database, std::move(done));
 }
 
 // A move to another database changes the epoch, and may have emptied the one that was read.

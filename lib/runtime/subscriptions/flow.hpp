@@ -27,8 +27,8 @@ struct Lane {
 };
 
 // Each source has one round of deliveries on its way, and a failing one holds up no other. Events
-// come from the store, and a source without a lane is found again by its mark. So a flow may end
-// at any time, and its memory does not grow with the backlog.
+// come from a JournalRead, and a source without a lane is found again by its mark. So a flow may
+// end at any time, and its memory does not grow with the backlog.
 class Flow : public std::enable_shared_from_this<Flow> {
  public:
   static constexpr std::size_t kLanesMax = 32768, kParkedMax = 1024;

@@ -50,6 +50,11 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       if (!one.removed && one.source == record.shard.type()) marks_.ensure(record, one);
     }
   }
+  [[nodiscard]] bool sends(const std::string& source) const override {
+    return std::ranges::any_of(works_, [&source](const Work& work) {
+      return work.flow && !work.flow->is_suspended() && work.flow->subscription().source == source;
+    });
+  }
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted) override {
     return marks_.trim_limit(record, wanted);
   }

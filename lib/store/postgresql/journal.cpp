@@ -128,6 +128,22 @@ std::vector<JournalSlice> read_journal_slices(
   return slices;
 }
 
+// The round trip delays the commit's replies, which only a large commit makes up for. The query
+// has the form of `record_commit`, so that it skips the old rows which a snapshot holds back.
+std::int64_t read_commit_time(Connection& db, const std::string& cluster, const Commit& commit) {
+  constexpr std::size_t kFewestEvents = 32;
+  std::size_t events = 0;
+  for (const ShardCommit& shard : commit.shards) {
+    for (const EntityWrite& write : shard.writes) events += write.events.size();
+  }
+  if (events < kFewestEvents) return 0;
+  Rows last = db.query_with_new_plan(
+      "SELECT number, time_ms FROM shardbus.writers "
+      "WHERE writer = $1::bigint AND cluster BETWEEN $2 AND $2 ORDER BY cluster DESC LIMIT 1",
+      {commit.writer, cluster});
+  return last.next() && last.u64(0) == commit.number ? last.i64(1) : 0;
+}
+
 std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                           const BacklogQuery& query) {
   if (query.every_entity) {

@@ -166,6 +166,10 @@ class ServerSession final : public Session {
     return outcomes;
   }
 
+  std::int64_t commit_time(const Commit& commit) override {
+    return read_commit_time(*db_, options_.cluster, commit);
+  }
+
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
     RowArray wanted(row_types_, "named");
     std::size_t part = 0;

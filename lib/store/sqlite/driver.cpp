@@ -104,6 +104,12 @@ class FileSession final : public Session {
     return outcomes;
   }
 
+  std::int64_t commit_time(const Commit& commit) override {
+    return writer_.number(
+        "SELECT time_ms FROM writers WHERE cluster = ? AND writer = ? AND number = ?",
+        {options_.cluster, commit.writer, commit.number});
+  }
+
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {
     Tables tables = writing();
     const Outcome outcome = tables.repartition(next, shards);

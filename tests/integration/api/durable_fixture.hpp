@@ -28,6 +28,7 @@ class StoreControl {
     return {[this](store::CallKind kind) {
               const bool commit = kind == store::CallKind::commit;
               if (kind == store::CallKind::find_operations) ++lookups;
+              if (kind == store::CallKind::load) ++reads;
               return store::Fate{commit ? 1us : 0us, 0us,
                                  down     ? store::Failure::refused
                                  : commit ? next_commit.exchange({})
@@ -55,6 +56,7 @@ class StoreControl {
   std::atomic<bool> down{false};
   std::atomic<store::Failure> next_commit{};
   std::atomic<int> lookups{0};
+  std::atomic<int> reads{0};  // of entities or their events
 
  private:
   std::mutex mutex_;
