@@ -106,7 +106,7 @@ class DurableRuntime final : public DurablePort {
   Outbox outbox_;
   Reminders reminders_;
   Leases leases_;
-  RecentEvents recent_{context_.config.buffered_bytes / 2};
+  RecentEvents recent_{context_.config.buffered_bytes / 4};
   Followers followers_;
   StoreWatch watch_;
   IndexKeeper indexes_;
