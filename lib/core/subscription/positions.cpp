@@ -173,10 +173,15 @@ std::optional<Delivery> Delivery::decode(std::string_view raw) {
   Delivery delivery;
   wire::Cursor in(raw);
   wire::read_array(in, 4, [&] {
-    delivery = {static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::skip))),
+    delivery = {static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::trim))),
                 in.bytes(raw.size()), read_cursor(in), read_cursor(in)};
   });
   return in.ok() ? std::optional(delivery) : std::nullopt;
+}
+
+std::string_view Delivery::source() const {
+  const std::string_view rest = name.substr(std::min<std::size_t>(name.size(), 2));
+  return rest.substr(0, rest.find('\xff'));
 }
 
 // The value is a bin, so that the many readers of other headers can pass over it at once.

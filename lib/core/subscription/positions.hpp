@@ -65,7 +65,7 @@ struct Mark {
   bool trimmed = false;            // a snapshot may have removed events up to `intact`
   bool overflowed = false;         // undelivered events have been trimmed
   std::optional<Failure> failure{};
-  std::uint64_t erased = 0;  // the revision of the last erase or purge under this mark
+  std::uint64_t erased = 0;  // of the last erase or purge under this mark, or just before it
 };
 
 // The name of a receiver's row for one source.
@@ -86,9 +86,12 @@ struct Delivery {
     mark,  // to a source, as are the rest
     retry,
     skip,
+    trim,  // its answer is not empty if there is more to do
   };
 
   static std::optional<Delivery> decode(std::string_view raw);
+  // The type that it comes from, if it goes to a receiver.
+  [[nodiscard]] std::string_view source() const;
   // All headers of its ask. `deaths`: see Failure.
   [[nodiscard]] std::string headers(const store::Timeline& sender = {},
                                     std::uint32_t deaths = 0) const;

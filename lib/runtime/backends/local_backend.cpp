@@ -45,9 +45,13 @@ std::shared_ptr<Turn> LocalBackend::make_turn(EntityShard& shard) {
 }
 
 // With one release there is no other node to wait for, so the entity itself refuses what it lacks.
+// But an event may still be on its way from the time of another one.
 Pause LocalBackend::route(Work& work, Letter* letter) {
-  const TypeReleases& releases = *work.shard->kind.info->releases;
-  const Pause pause = releases.is_sole() ? Pause::none : route_among_releases(work, letter);
+  const bool is_plain =
+      work.shard->kind.info->releases->is_sole() &&
+      (letter == nullptr || !letter->traits.event ||
+       !ReleaseNeeds::is_unsubscribed(work, *letter, routed_release(*work.shard)));
+  const Pause pause = is_plain ? Pause::none : route_among_releases(work, letter);
   if (pause != Pause::none || letter == nullptr) return pause;
   return wind_down_.admits(work, *letter) ? Pause::none : Pause::entity;
 }

@@ -2,6 +2,7 @@
 
 #include "core/release/from_json.hpp"
 #include "core/release/unset_fields.hpp"
+#include "core/subscription/positions.hpp"
 #include "wire/headers.hpp"
 
 namespace shardbus::runtime {
@@ -33,6 +34,12 @@ std::map<std::uint64_t, release::Lack> lacks_in_data(const Work& work) {
                                  : lacks_in_saved(work.state.saved(), *kind.info->releases);
 }
 
+std::string source_of(const Letter& event) {
+  using subscription::Delivery;
+  const auto delivery = Delivery::decode(wire::parse_headers(event.message().headers).event);
+  return std::string(delivery.value_or(Delivery()).source());
+}
+
 std::string adapted_payload(const wire::Message& message, const release::Description& host) {
   const wire::Headers headers = wire::parse_headers(message.headers);
   if (!headers.unset.empty()) return release::without_unset(message.payload, headers.unset);
@@ -61,7 +68,23 @@ Need ReleaseNeeds::with_message(Need data, const Work& work, const Letter& lette
         std::ranges::count(data.unable, digest) == 0)
       data.unable.push_back(digest);
   }
+  if (!letter.traits.event) return data;
+  for (const std::uint64_t digest : work.shard->kind.info->releases->in_use()) {
+    if (is_unsubscribed(work, letter, digest) && std::ranges::count(data.unable, digest) == 0)
+      data.unable.push_back(digest);
+  }
   return data;
+}
+
+bool ReleaseNeeds::subscribes(const TypeReleases& releases, std::uint64_t release,
+                              const Letter& letter) {
+  const std::string_view method = letter.message().method;
+  if (method == subscription::kControlMethod) return true;
+  const release::Release* const own = releases.history().find(release);
+  if (own == nullptr) return false;
+  const auto found = own->description->subscriptions.find(source_of(letter));
+  return found != own->description->subscriptions.end() &&
+         (found->second.method == method || found->second.on_notice == method);
 }
 
 // An undefined type that was replaced outright reports recovery_failed, as its host would.
@@ -97,6 +120,14 @@ std::optional<Missing> ReleaseNeeds::missing_for(const Work& work, const Letter&
   const TypeInfo& type = *work.shard->kind.info;
   const TypeReleases& releases = *type.releases;
   const wire::Message& message = letter.message();
+  if (is_unsubscribed(work, letter, host.release)) {
+    Missing missing{need, "the subscription to " + source_of(letter)};
+    for (const release::Release& one : releases.history().releases()) {
+      if (!one.retired && subscribes(releases, one.description->digest, letter))
+        missing.release = one.number;
+    }
+    return missing;
+  }
   const release::Gaps* const gaps = releases.gaps_of(host.release);
   std::optional<release::Lack> lack;
   if (gaps != nullptr) lack = gaps->lack_in(message.method, message.payload);

@@ -26,6 +26,12 @@ class ReleaseNeeds {
   static Need of_data(const Work& work);
   static Need with_message(Need data, const Work& work, const Letter& letter);
 
+  // Whether the message is an event or a notice that this release has not subscribed to. It may
+  // still have a method of that name, for another source or for none.
+  static bool is_unsubscribed(const Work& work, const Letter& letter, std::uint64_t release) {
+    return letter.traits.event && !subscribes(*work.shard->kind.info->releases, release, letter);
+  }
+
   // For an inactive entity that `host` cannot load.
   static Missing missing_data(const Work& work, const Need& need, const Profile& host,
                               bool hosts_move);
@@ -38,6 +44,7 @@ class ReleaseNeeds {
     Time first, last;
   };
 
+  static bool subscribes(const TypeReleases& releases, std::uint64_t release, const Letter& letter);
   bool may_turn_up(const TypeInfo& type, const Letter& letter, std::uint32_t method);
 
   DataContext& context_;

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "core/subscription/positions.hpp"
 #include "runtime/entity/call_request.hpp"
 #include "wire/headers.hpp"
 
@@ -78,6 +79,7 @@ bool may_be_settled(Work& work, const Letter& letter) {
 void ReleaseWaits::wait(Work& work, Letter* letter, const Missing& missing, std::uint64_t host) {
   using Waits = Work::Hints::Waits;
   work.involved = true;
+  if (missing.of_data && settles_positions(work)) return entities_.table.schedule(work);
   if (letter != nullptr && may_be_settled(work, *letter)) {  // this one has been looked up
     std::unique_ptr<Letter> settled = work.mailbox.take(*letter);
     (void)entities_.calls.begin(request_of(work, *settled));
@@ -106,6 +108,17 @@ void ReleaseWaits::wait(Work& work, Letter* letter, const Missing& missing, std:
            is_nearly_late(one, context_.now);
   }),
          missing);
+}
+
+// Marks and cursors belong to the node, so changing them needs no host that can load the entity.
+bool ReleaseWaits::settles_positions(Work& work) {
+  if (!work.turns.empty() || work.shard->draining()) return false;
+  Letter* const change = work.mailbox.find([](const Letter& one) {
+    return one.traits.event && one.message().method == subscription::kControlMethod;
+  });
+  if (change == nullptr || !work.shard->kind.durable->settles(work, *change)) return false;
+  entities_.table.recycle(work.mailbox.take(*change));
+  return true;
 }
 
 void ReleaseWaits::note(const Work& work, const Missing& missing) {

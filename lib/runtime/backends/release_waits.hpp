@@ -44,6 +44,7 @@ class ReleaseWaits {
     std::uint64_t revision = 0;    // likewise
   };
 
+  bool settles_positions(Work& work);
   void note(const Work& work, const Missing& missing);
   bool ends_tell(Work& work, Letter& letter, const Missing& missing, bool yields);
   bool lets_others_pass(Work& work, Letter& letter);

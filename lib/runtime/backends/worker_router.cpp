@@ -41,6 +41,7 @@ Worker* WorkerRouter::find_host(Work& work, Letter* letter) {
     const Profile& profile = home.profiles[type.index];
     const release::Gaps* const gaps = type.releases->gaps_of(profile.release);
     if (profile.has_method(method_hash(method)) &&
+        !ReleaseNeeds::is_unsubscribed(work, *letter, profile.release) &&
         (gaps == nullptr || !gaps->lack_in(method, letter->message().payload))) [[likely]]
       return &home;
   }
