@@ -10,10 +10,12 @@ namespace {
 
 using PositionKind = wire::EventPosition::Kind;
 
-Status expired_at(std::uint64_t revision) {
-  return {Errc::history_expired, "revision " + std::to_string(revision) +
-                                     " was trimmed or erased; start again after `oldest` or a "
-                                     "later revision, or from the entity's state"};
+Status expired_at(const wire::EventsRequest& request, std::uint64_t revision) {
+  return {Errc::history_expired,
+          "revision " + std::to_string(revision) + " was trimmed or erased; " +
+              (request.backwards
+                   ? "the history that can be read backwards ends here"
+                   : "start again after `oldest` or a later revision, or from the entity's state")};
 }
 
 Status changed_because(const std::string& why) {
@@ -32,7 +34,7 @@ Status check_position(const wire::EventsRequest& request, JournalSlice& slice) {
   }
   if (!is_cursor) return {};
   if (slice.events.empty() || slice.events.front().revision != from.revision)
-    return expired_at(from.revision);
+    return expired_at(request, from.revision);
   if (wire::EventPosition::of(slice.events.front()) != from)
     return changed_because("revision " + std::to_string(from.revision) + " is another event");
   slice.events.erase(slice.events.begin());
@@ -44,7 +46,9 @@ wire::EventPosition resolve_position(const wire::EventsRequest& request,
                                      const JournalSlice& slice) {
   if (request.from.has_revision()) return request.from;
   const bool is_now = request.from.kind == PositionKind::now;
-  const bool is_erased = slice.events.empty() && !slice.has_state;
+  // The events before an erase may be waiting for a subscriber.
+  const bool is_erased =
+      !slice.has_state && (slice.events.empty() || slice.events.front().revision < slice.revision);
   if (request.backwards) return {.revision = is_now && !is_erased ? slice.revision + 1 : 0};
   if (slice.events.empty()) return {.revision = slice.revision};
   const store::Event& first = slice.events.front();
@@ -91,7 +95,7 @@ Result<wire::EventsPage> page_for(const wire::EventsRequest& request, std::uint6
     page.next = wire::EventPosition::of(event);
     page.events.push_back(std::move(event));
   }
-  if (page.events.empty()) return expired_at(wanted());
+  if (page.events.empty()) return expired_at(request, wanted());
   invariant(page.events.size() <= request.limit && page.next.revision <= committed,
             "a page has only the committed events that were asked for");
   return page;

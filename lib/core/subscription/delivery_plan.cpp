@@ -51,10 +51,12 @@ class Planner {
   [[nodiscard]] std::uint64_t last_missing() const {
     return events_.empty() ? source_.committed : events_.front().revision - 1;
   }
-  // A hole that the mark cannot explain is from a release that knows no marks.
+  // A hole that the mark cannot explain is from a release that knows no marks. A snapshot says
+  // nothing about the events before an erase.
   [[nodiscard]] bool may_be_trimmed() const {
     const Mark& mark = source_.mark;
-    return (reached_ < mark.intact && (mark.trimmed || slice_.has_state)) ||
+    const bool has_snapshot = slice_.has_state && mark.erased != mark.intact;
+    return (reached_ < mark.intact && (mark.trimmed || has_snapshot)) ||
            last_missing() > std::max(mark.intact, mark.erased);
   }
   [[nodiscard]] bool is_skipped(std::string_view notice) const {
@@ -99,7 +101,9 @@ class Planner {
   Plan begin() {
     if (spec_.after == After::now && !progress_.search)
       return start_search(source_.subscription.since_ms, source_.mark.intact);
-    const bool wants_all = spec_.after == After::zero || source_.mark.overflowed;
+    // A receiver that was not told of a replay still has the events that were trimmed since.
+    const bool repeats = cursor_.generation > 0 && spec_.on_notice.empty();
+    const bool wants_all = (spec_.after == After::zero && !repeats) || source_.mark.overflowed;
     if (last_missing() > reached_ && wants_all && may_be_trimmed()) return expire();
     reached_ = last_missing();
     Plan plan = continue_at_next();

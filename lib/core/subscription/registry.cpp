@@ -113,8 +113,10 @@ bool Registry::declare(const std::string& receiver, const std::string& source,
     all_.push_back({static_cast<std::uint32_t>(all_.size() + 1), receiver, source});
   Subscription& one = known == nullptr ? all_.back() : all_[known->number - 1];
   const bool is_new = known == nullptr || std::exchange(one.removed, false);
+  // Its receivers keep what they have had since then, so a replay must go back as far.
+  const bool keeps_start = known != nullptr && one.spec.after == SubscriptionSpec::After::now;
   if (is_new) {
-    one.since_ms = std::max<std::int64_t>(now_ms, 0);
+    if (!keeps_start) one.since_ms = std::max<std::int64_t>(now_ms, 0);
     one.paused = false;
     one.epoch = 0;
   }

@@ -11,6 +11,7 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
   Mark mark{subscription.receiver, subscription.number, parts_.now_ms(),
             subscription.sweep_from ? 0 : revision, revision};
   mark.trimmed = record.stored.state.data != nullptr;
+  if (!record.is_stored()) mark.erased = revision;
   put_row(parts_.table, record, mark.row());
   EntityPositions::of(record).marks.push_back({std::move(mark)});
 }
@@ -67,6 +68,15 @@ void Marks::remove(Record& record, const std::string& receiver) {
   remove_row(parts_.table, record, mark.row().name);
   const std::uint64_t before_newest = std::max<std::uint64_t>(record.stored.revision, 1) - 1;
   trim(record, trim_limit(record, std::min(mark.trim_to, before_newest)));
+}
+
+bool Marks::resume_trimming(Record& record, std::string_view receiver) {
+  const EntityPositions::Marked* const marked = EntityPositions::find(record, receiver);
+  if (marked == nullptr) return false;
+  const Mark& mark = marked->mark;
+  const std::uint64_t before = mark.intact;
+  trim(record, trim_limit(record, mark.trim_to));
+  return before < mark.intact && mark.intact < mark.trim_to;
 }
 
 // One mark past its limit costs the others nothing, so all take what the strictest allows.

@@ -19,6 +19,8 @@ class Marks {
   // These two also trim what no mark needs any more. A mark stays while much of that is left.
   void save(Record& record, const Mark& mark);
   void remove(Record& record, const std::string& receiver);
+  // Takes one step of that trimming. True: another one may get further.
+  bool resume_trimming(Record& record, std::string_view receiver);
 
   // See SubscriptionPort.
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted);

@@ -4,6 +4,7 @@
 #include "runtime/subscriptions/backlog_scan.hpp"
 #include "runtime/subscriptions/cursors.hpp"
 #include "runtime/subscriptions/lag_survey.hpp"
+#include "runtime/subscriptions/overdue_scan.hpp"
 #include "runtime/subscriptions/subscription_admin.hpp"
 #include "runtime/subscriptions/sweep.hpp"
 
@@ -22,6 +23,7 @@ struct Work {
   std::shared_ptr<Flow> flow;
   std::vector<std::shared_ptr<BacklogScan>> scans;  // by database
   std::shared_ptr<Sweep> sweep;
+  std::shared_ptr<OverdueScan> overdue;
 };
 
 // Connects the classes of this folder, and starts and ends them as the registry says.
@@ -95,6 +97,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       review();
     for (Work& work : works_) {
       if (work.sweep) work.sweep->step();
+      if (work.overdue) work.overdue->step();
       if (work.flow) step_flow(work);
     }
   }
@@ -103,6 +106,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     Time next = std::min(keeper_.next_deadline(), next_review_);
     for (const Work& work : works_) {
       if (work.sweep) next = std::min(next, work.sweep->next_deadline());
+      if (work.overdue) next = std::min(next, work.overdue->next_deadline());
       if (work.flow) next = std::min(next, work.flow->next_deadline());
       for (const auto& scan : work.scans) next = std::min(next, scan->next_deadline());
     }
@@ -122,6 +126,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       return one.is_sweeping() && parts_.has_source(one.source);
     };
     const auto sends = [](const Work& work) {
+      if (work.overdue && work.overdue->is_busy()) return true;
       return work.flow &&
              (work.flow->is_busy() || std::ranges::any_of(work.scans, &BacklogScan::is_busy));
     };
@@ -170,6 +175,10 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       return OwnedReply{Errc::store_unavailable, "the database has failed over"};
     if (delivery->kind <= Delivery::Kind::probe)
       return cursors_.screen(record, *delivery, letter.message().method != kControlMethod);
+    if (delivery->kind == Delivery::Kind::trim) {
+      if (!marks_.resume_trimming(record, delivery->name)) return OwnedReply{};
+      return OwnedReply{Errc::ok, std::string(pack(true))};
+    }
     if (delivery->kind != Delivery::Kind::mark) {
       const Status outcome = marks_.unpark(record, *delivery);
       return OwnedReply{outcome.code(), outcome.text()};
@@ -191,6 +200,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       const Subscription* const one = i < all.size() && !stopped_ ? &all[i] : nullptr;
       review_flow(works_[i], one);
       review_sweep(works_[i], one);
+      review_overdue(works_[i], one);
     }
     if (next_review_ != kNever) admin_.tick();
   }
@@ -216,6 +226,13 @@ class NodeSubscriptions final : public runtime::Subscriptions {
                         parts_.has_first_shard(one->source);
     if (work.sweep && (!sweeps || !work.sweep->is_for(*one))) work.sweep.reset();
     if (sweeps && !work.sweep) work.sweep = std::make_shared<Sweep>(parts_, keeper_, *one);
+  }
+
+  void review_overdue(Work& work, const Subscription* one) {
+    const bool waits = one != nullptr && (!work.flow || work.flow->is_suspended()) &&
+                       !parts_.context.has_member_before_0_4 && parts_.has_first_shard(one->source);
+    if (!waits) work.overdue.reset();
+    if (waits && !work.overdue) work.overdue = std::make_shared<OverdueScan>(parts_, *one);
   }
 
   void step_flow(Work& work) {

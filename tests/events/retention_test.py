@@ -1,0 +1,100 @@
+"""What a receiver gets of a history that was trimmed or erased, and how long events wait for it."""
+
+import pytest
+import shardbus
+from archives import archive, await_kept, await_row, kept, operate
+from cluster import PATIENT, Cluster
+from rooms import Brief, Room, post, revisions, serving
+from waiting import wait_until
+
+DAY_MS = 86_400_000
+
+
+@pytest.fixture(name="node")
+def fixture_node():
+    with serving("memory") as node:
+        yield node
+
+
+def hosting(node, *classes):
+    return shardbus.Worker(node.address, list(classes))
+
+
+def test_a_replay_of_a_trimmed_source_repeats_what_is_left_and_goes_on(node):
+    brief = node.client.entity("brief", "a")
+    with hosting(node, archive("copy", "brief")):
+        await_row(node, "copy", state="running")
+        post(brief, 1, 2, 3, 4)
+        await_kept(node, "copy", "a", [1, 2, 3, 4])
+        wait_until(lambda: revisions(brief, after="oldest") == [4], "the rest is trimmed")
+        operate(node, "replay", "copy", "brief", "--yes")
+        await_kept(node, "copy", "a", [1, 2, 3, 4, 4])
+        post(brief, 5)
+        await_kept(node, "copy", "a", [1, 2, 3, 4, 4, 5])
+
+
+def test_a_replay_after_a_removal_still_begins_at_the_first_declaration(node):
+    recent = archive("copy", "room", after="now", on_notice="note")
+    room = node.client.entity("room", "a")
+    with hosting(node, recent):
+        await_row(node, "copy", state="running")
+        post(room, 1)
+        await_kept(node, "copy", "a", [1])
+    await_row(node, "copy", state="no_receiver")
+    operate(node, "remove", "copy", "room", "--yes")
+    post(room, 2)
+    with hosting(node, recent):
+        await_kept(node, "copy", "a", [1, 2])
+        operate(node, "replay", "copy", "room", "--yes")
+        operate(node, "wait", "copy", "room")
+        assert kept(node, "copy", "a") == ["1", "2", "(replayed 0)", "1", "2"]
+
+
+def test_a_snapshot_of_a_reused_id_does_not_make_its_erase_a_loss(node):
+    room = node.client.entity("room", "a")
+    post(room, "old")
+    room.ask("close")
+    with hosting(node, archive("copy", "room")):
+        operate(node, "wait", "copy", "room")
+        await_row(node, "copy", sources=0)
+    await_row(node, "copy", state="no_receiver")
+    post(room, *range(101))
+    with hosting(node, archive("copy", "room")):
+        await_kept(node, "copy", "a", range(101))
+
+
+def test_an_erased_entity_has_no_last_events_while_they_are_spared(node):
+    room = node.client.entity("room", "a")
+    with hosting(node, archive("copy", "room")):
+        await_row(node, "copy", state="running")
+        operate(node, "pause", "copy", "room")
+        post(room, 1, 2)
+        room.ask("close")
+        assert revisions(room, before="now") == []
+        assert revisions(room, after="oldest") == [1, 2]
+
+
+@pytest.mark.parametrize("events", [2, 20_000])
+def test_idle_sources_wait_for_an_absent_receiver_for_fourteen_days(events):
+    with Cluster(*PATIENT, "--store", "memory", "--testing") as cluster:
+        (node,) = cluster.start("a")
+        erased, trimmed = node.client.entity("room", "a"), node.client.entity("brief", "a")
+        receivers = archive("copy", "room", on_notice="note"), archive("digest", "brief")
+        with hosting(node, Room, Brief):
+            with hosting(node, *receivers):
+                for name in ("copy", "digest"):
+                    await_row(node, name, state="running")
+            for name in ("copy", "digest"):
+                await_row(node, name, state="no_receiver")
+            for source in (erased, trimmed):
+                post(source, *range(events))
+            erased.ask("close")
+            node.admin("test_advance", {"ms": 13 * DAY_MS})
+            for source in (erased, trimmed):
+                assert revisions(source, after="oldest", limit=2) == [1, 2]
+            node.admin("test_advance", {"ms": 2 * DAY_MS})
+            for source in (erased, trimmed):
+                wait_until(lambda one=source: not revisions(one, after="oldest"), "they are gone")
+            with hosting(node, *receivers):
+                await_kept(node, "copy", "a", [f"(expired {events + 1})"])
+                await_row(node, "digest", parked=1)
