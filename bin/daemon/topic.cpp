@@ -12,12 +12,13 @@ using shardbus::Errc;
 using shardbus::Status;
 using std::chrono::milliseconds;
 
-// One message that a follower cannot read would stop them all.
+// One message that a follower cannot read would stop them all. A handler's `too_large` would reach
+// its caller as a failure that may have had an effect.
 Status check_message(std::string_view message) {
   constexpr std::size_t kBytesMax = 1'043'712;  // of a page; see lib/wire/EVENTS.md
   if (message.size() > kBytesMax) {
-    return {Errc::too_large, "the message has " + std::to_string(message.size()) +
-                                 " bytes; publish at most " + std::to_string(kBytesMax)};
+    return {Errc::invalid_argument, "the message has " + std::to_string(message.size()) +
+                                        " bytes; publish at most " + std::to_string(kBytesMax)};
   }
   if (message.starts_with(shardbus::detail::kPatchMarker))
     return {Errc::invalid_argument, "an array that begins with \"$patch\" is reserved; wrap it"};

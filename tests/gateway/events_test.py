@@ -4,6 +4,7 @@ import itertools
 import signal
 
 import pytest
+import shardbus
 from ports import free_address
 from served import EVENTS, ONE, Served, bearer, digest, refusal
 
@@ -51,6 +52,26 @@ def test_a_bad_request_names_its_fault(node, headers):
     for position in ("6", "3-1-1"):
         assert refusal(node.get(f"{HISTORY}?after={position}", headers)) == (409, "history_changed")
     assert node.post(HISTORY, None, headers).status == 405
+
+
+def test_openapi_leaves_out_the_methods_of_a_subscription(node):
+    @shardbus.define("tally")
+    class Tally:
+        state: int = 0
+
+        @shardbus.subscribes("counter", on_notice="note")
+        def record(self, item):
+            self.state += 1
+
+        def note(self, notice):
+            self.state = 0
+
+        def total(self):
+            return self.state
+
+    with shardbus.Worker(node.address, [Tally]):
+        paths = node.get("$openapi").json["paths"]
+    assert [path for path in paths if "tally" in path] == ["/v1/tally/{id}/total"]
 
 
 def test_a_token_needs_the_right_to_follow_for_as_long_as_it_does(tmp_path):

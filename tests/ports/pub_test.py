@@ -4,6 +4,7 @@ import re
 import signal
 import sys
 
+import msgpack
 import pytest
 import zmq
 from daemons import SOURCE, free_port
@@ -27,6 +28,12 @@ def test_a_listed_type_without_events_is_logged(cluster):
     node = cluster.add("a", *flags(), "--pub-type", "kv", "--builtin-persistence", "state")
     node.ask("kv", "a", "set", 1)
     assert "type=kv" in node.daemon.wait_for_line("pub.no_events")
+
+
+def test_a_misspelt_type_is_logged_when_a_subscriber_comes(cluster, sockets):
+    node = cluster.add("a", *flags(), "--pub-type", "topc")
+    sockets.sub(node.daemon, "")
+    assert "type=topc has no host" in node.daemon.wait_for_line("pub.no_events")
 
 
 def test_many_entities_are_sent_in_order_although_nothing_is_kept(cluster, sockets, store):
@@ -69,15 +76,37 @@ def test_a_lost_lease_begins_another_run(cluster, sockets, postgres):
     assert reader.values(1) == [1]
 
 
+def manuals_subscriber(node):
+    page = (SOURCE / "lib/docs/frontend/plain-sockets.md").read_text()
+    (program,) = (one for one in re.findall(r"```python\n(.*?)```", page, re.S) if "history" in one)
+    program = program.replace("tcp://127.0.0.1:7400", node.address)
+    program = program.replace("tcp://127.0.0.1:7404", node.daemon.fields["pub"])
+    return node.cluster.spawn(sys.executable, "-uc", program)
+
+
+def test_the_manuals_subscriber_outlasts_the_expiry_of_what_it_has_read(cluster, sockets):
+    node = cluster.add("a", *flags(), "--testing", "--topic-keep-age", "16m")
+    node.ask("topic", "news", "publish", "expired")
+    node.admin("test_advance", {"ms": 3_600_000})
+    node.ask("topic", "news", "publish", "kept")
+    reader = manuals_subscriber(node)
+    assert reader.first_line == "kept"
+    node.admin("test_advance", {"ms": 3_600_000})
+    assert values(node) == []
+    node.ask("topic", "other", "publish", "changes the heartbeat")
+    heartbeats = sockets.connect(zmq.SUB, node.daemon.fields["pub"], subscribe=b"$heartbeat/")
+    while msgpack.unpackb(heartbeats.recv_multipart()[2]) < 3:
+        pass
+    node.ask("topic", "news", "publish", "later")
+    assert reader.line() == "later"
+
+
 def test_the_manuals_subscriber_repairs_what_a_kill_has_cost(cluster, tmp_path):
     pub = f"tcp://127.0.0.1:{free_port()}"
     node = cluster.add("a", *flags(f"sqlite:{tmp_path}/db", pub=pub),
                        listen=f"tcp://127.0.0.1:{free_port()}")
-    page = (SOURCE / "lib/docs/frontend/plain-sockets.md").read_text()
-    (program,) = (one for one in re.findall(r"```python\n(.*?)```", page, re.S) if "history" in one)
-    program = program.replace("tcp://127.0.0.1:7400", node.address)
     node.ask("topic", "news", "publish", "before")
-    reader = cluster.spawn(sys.executable, "-uc", program.replace("tcp://127.0.0.1:7404", pub))
+    reader = manuals_subscriber(node)
     shown = [reader.first_line]
     node.ask("topic", "news", "publish", "live")
     shown.append(reader.line())

@@ -65,6 +65,12 @@ def test_a_message_that_no_reader_could_take_fails_alone(cluster, sockets, threa
     assert node.counter("tells_dropped") == len(bad)
 
 
+def test_an_oversized_publish_is_the_callers_mistake(cluster):
+    node = cluster.add("a", *flags())
+    with pytest.raises(shardbus.InvalidArgument, match="publish at most 1043712"):
+        node.client.entity("topic", "news").ask("publish", bytes(1_043_708), TIMEOUT)
+
+
 def test_an_idle_topic_loses_each_message_at_its_age(cluster):
     node = cluster.add("a", *flags(), "--testing", "--topic-keep-age", "16m")
     publish(node, 1, 2)

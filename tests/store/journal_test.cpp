@@ -98,8 +98,8 @@ EntityWrite many_events(std::string id, std::uint64_t after) {
 }
 
 TEST_P(Journals, ACommitAndItsRepeatReportTheTimeOfAllTheirEvents) {
-  const auto first = node.next({{fence, {many_events("a", 0), many_events("b", 0)}},
-                                {node.own(1), {many_events("c", 0)}}});
+  const auto first = node.next(
+      {{fence, {many_events("a", 0), many_events("b", 0)}}, {node.own(1), {many_events("c", 0)}}});
   const Store::Timed<Outcome> done = commit(first);
   ASSERT_EQ(done.results, Outcomes(2, Outcome::committed));
   for (const char* id : {"a", "b", "c"}) {

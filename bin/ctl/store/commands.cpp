@@ -95,7 +95,7 @@ void run_stored_events(const Globals& globals, StoreArguments given, const Follo
   if (limits.count || limits.duration)
     fail(Exit::usage, "TYPE excludes --count and --for, unless you add --follow");
   if (const std::string fault = as_record_number(given.after); !fault.empty())
-    fail(Exit::usage, "--after: " + fault);
+    fail(Exit::usage, "--after: " + fault + "; a cursor, `oldest` or `now` needs --follow");
   given.paging.after = std::stoull(given.after);
   show_events(globals, given);
 }

@@ -146,7 +146,7 @@ void await_subscription(const Globals& globals, const SubscriptionArguments& giv
   const auto deadline = now() + globals.timeout;
   Session session(globals);
   std::optional<Revisions> left;
-  std::string why = "it does not exist";
+  std::string why = "it does not exist", remedy = "check both names, and start its receiver";
   while (now() < deadline) {
     const bool is_confirmed =
         left || session.ask_node("", "confirm_subscription", given.request()) == true;
@@ -158,12 +158,13 @@ void await_subscription(const Globals& globals, const SubscriptionArguments& giv
       left = runs ? std::optional(unacknowledged(session, given, left)) : std::nullopt;
       why = "its state is " + cell(row.at("state")) + ", with " + row.at("events").dump() +
             " waiting events and " + row.at("parked").dump() + " parked sources";
+      remedy = row.at("state") == "paused" ? "resume it"
+                                           : "see `shardbusctl subscriptions`, or raise --timeout";
       if (!runs && row.at("state") == "running") why = "the first shard of its source has no lease";
     }
     std::this_thread::sleep_for(milliseconds(200));
   }
-  fail(Exit::not_met, given.name() + " has not caught up: " + why +
-                          "; see `shardbusctl subscriptions`, or raise --timeout");
+  fail(Exit::not_met, given.name() + " has not caught up: " + why + "; " + remedy);
 }
 
 CLI::App& add_for_subscription(CLI::App& parent, std::string_view name, const char* help,

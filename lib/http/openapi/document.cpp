@@ -100,6 +100,11 @@ void OpenApiDocument::add(const std::string& type, const Json& description, bool
     for (const std::string& name : granted_methods(type))
       methods.emplace(name == access::kAny ? "" : name, Json::object());
   }
+  for (const Json& subscription : declared.value("subscriptions", Json::object())) {
+    for (const char* const role : {"method", "on_notice"}) {  // only the node calls these
+      if (const std::string name = subscription.value(role, ""); !name.empty()) methods.erase(name);
+    }
+  }
   for (const auto& [name, method] : methods.items()) {
     if (name.empty() ? granted_methods(type).contains(access::kAny)
                      : !name.starts_with('$') && rights_->may_send(type, name))

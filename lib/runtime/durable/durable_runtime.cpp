@@ -59,7 +59,7 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
               [this](Record& record, const std::string& name) { reminders_.remove(record, name); }),
       reminders_(context_, link_, table_, outbox_),
       leases_(entities_, links, link_, table_),
-      followers_(entities_, links, link_, table_, leases_),
+      followers_(entities_, catalog, links, link_, table_, leases_),
       watch_(context_, catalog, link_, leases_),
       indexes_(context_, catalog, link_, table_),
       loader_(read_parts()),
@@ -71,7 +71,7 @@ DurableRuntime::DurableRuntime(EntityRuntime& entities, Catalog& catalog, Links&
 }
 
 void DurableRuntime::add_databases() {
-  const Committer::Parts parts{entities_.table,      link_,     table_,    leases_, outbox_,
+  const Committer::Parts parts{entities_.table,      link_,     table_,     leases_, outbox_,
                                entities_.dispatcher, refusals_, followers_, recent_};
   for (auto next = static_cast<std::uint32_t>(scans_.size()); next < table_.databases(); ++next) {
     scans_.emplace_back(read_parts(), loader_, next);

@@ -37,7 +37,21 @@ std::uint64_t EventPublisher::first_needed(const Record& record) const {
   return found == waiting_.end() ? record.committed_revision + 1 : found->second.first;
 }
 
+// A type's workers may start after its node, so a name is only doubted once somebody waits for it.
+void EventPublisher::warn_of_unknown_types() const {
+  for (const std::string& type : sink_.types()) {
+    const TypeInfo* const own = catalog_.find(type);
+    if ((own != nullptr && own->hosted()) || catalog_.known(type) != nullptr) continue;
+    context_.listener->log(LogLevel::warn, "pub.no_events",
+                           "type=" + type + " has no host; start one, or correct pub_type");
+  }
+}
+
 void EventPublisher::step() {
+  if (!had_subscribers_ && sink_.has_subscribers()) {
+    had_subscribers_ = true;
+    warn_of_unknown_types();
+  }
   // A commit whose outcome is unknown ends its lease.
   const std::uint64_t lost = context_.counted(Count::leases_lost);
   if (std::exchange(leases_lost_, lost) != lost) sink_.lose_count();

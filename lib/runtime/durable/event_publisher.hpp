@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "base/model/journal.hpp"
+#include "runtime/catalog/catalog.hpp"
 #include "runtime/durable/durable_table.hpp"
 #include "runtime/durable/store_link.hpp"
 #include "runtime/shared/event_sink.hpp"
@@ -18,8 +19,8 @@ class EventPublisher {
   static constexpr std::size_t kWaitingMax = 262144;  // entities
 
   // The context must have an event sink.
-  EventPublisher(DataContext& context, StoreLink& link)
-      : context_(context), link_(link), sink_(*context.config.event_sink) {}
+  EventPublisher(DataContext& context, const Catalog& catalog, StoreLink& link)
+      : context_(context), catalog_(catalog), link_(link), sink_(*context.config.event_sink) {}
 
   [[nodiscard]] bool publishes(const Record& record) const {
     return sink_.takes(record.shard.type()) && sink_.has_subscribers();
@@ -47,15 +48,18 @@ class EventPublisher {
     bool busy = false;
   };
 
+  void warn_of_unknown_types() const;
   void send_reads(std::uint32_t database, Queue& queue);
   void on_slice(const Read& read, const JournalSlice& slice);
 
   DataContext& context_;
+  const Catalog& catalog_;
   StoreLink& link_;
   EventSink& sink_;
   Entities waiting_;
   std::map<std::uint32_t, Queue> queues_;  // by database
   std::uint64_t leases_lost_ = 0;
+  bool had_subscribers_ = false;
   std::set<std::string> without_events_;  // listed types that have been warned of
 };
 

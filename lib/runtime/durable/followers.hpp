@@ -19,8 +19,8 @@ class Followers {
   static constexpr std::size_t kOpenMax = 262144;  // of asks, and of entities
   static constexpr std::uint64_t kSparedMax = 65536;
 
-  Followers(EntityRuntime& entities, Links& links, StoreLink& link, DurableTable& table,
-            Leases& leases)
+  Followers(EntityRuntime& entities, const Catalog& catalog, Links& links, StoreLink& link,
+            DurableTable& table, Leases& leases)
       : context_(entities.context),
         calls_(entities.calls),
         links_(links),
@@ -28,7 +28,7 @@ class Followers {
         table_(table),
         leases_(leases) {
     if (context_.config.event_sink != nullptr)
-      publisher_ = std::make_unique<EventPublisher>(context_, link);
+      publisher_ = std::make_unique<EventPublisher>(context_, catalog, link);
   }
 
   // The shard may still lack its lease. After an error, the ask has not been answered.

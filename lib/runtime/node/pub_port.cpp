@@ -16,6 +16,13 @@ Result<std::string> PubPort::bind(transport::ZmqContext& context, const std::str
   return socket_.endpoint();
 }
 
+std::vector<std::string> PubPort::types() const {
+  std::vector<std::string> names;
+  names.reserve(counts_.size());
+  for (const auto& entry : counts_) names.push_back(entry.first);
+  return names;
+}
+
 void PubPort::begin_run(const std::string& node, std::uint64_t incarnation) {
   const std::lock_guard lock(mutex_);
   run_ = node + "/" + std::to_string(incarnation) + "-";

@@ -27,6 +27,7 @@ class PubPort final : public EventSink {
   void add_counters(std::map<std::string, std::uint64_t>& counters) const;
 
   [[nodiscard]] bool takes(std::string_view type) const override { return counts_.contains(type); }
+  [[nodiscard]] std::vector<std::string> types() const override;
   [[nodiscard]] bool has_subscribers() const override { return subscribers_ > 0; }
   [[nodiscard]] bool has_room() const override {
     return socket_.queued_bytes() < transport::PubSocket::kBytesMax;

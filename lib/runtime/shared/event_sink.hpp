@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "shardbus/store_records.hpp"
 
@@ -15,6 +16,7 @@ class EventSink {
  public:
   virtual ~EventSink() = default;
   [[nodiscard]] virtual bool takes(std::string_view type) const = 0;
+  [[nodiscard]] virtual std::vector<std::string> types() const = 0;
   [[nodiscard]] virtual bool has_subscribers() const = 0;
   [[nodiscard]] virtual bool has_room() const = 0;
 

@@ -60,9 +60,8 @@ TEST(RecentEvents, AWriteThatOnlyTrimsLeavesTheRest) {
   RecentEvents recent(kLimit);
   Written entity;
   for (int i = 0; i < 3; ++i) entity.commit(recent, 10);
-  recent.on_committed(entity.tail,
-                      {.id = "a", .expected_revision = 3, .revision = 3, .remove_events_to = 2}, 3,
-                      0);
+  recent.on_committed(
+      entity.tail, {.id = "a", .expected_revision = 3, .revision = 3, .remove_events_to = 2}, 3, 0);
   EXPECT_FALSE(entity.has(2));
   EXPECT_TRUE(entity.has(3));
 }
