@@ -163,7 +163,7 @@ void SessionStore::commit_with_time(std::shared_ptr<const Commit> commit,
   submit(make_call(kind, bytes, std::move(done), [kept = std::move(commit)](Session& session) {
     Timed<Outcome> outcomes{session.commit(*kept)};
     try {
-      outcomes.now_ms = has_changes(*kept) ? session.commit_time(*kept) : 0;
+      outcomes.now_ms = has_changes(*kept) ? session.commit_time(*kept, outcomes.results) : 0;
     } catch (const ResultError&) {
       outcomes.now_ms = 0;  // The commit has happened all the same.
     }

@@ -18,10 +18,11 @@ using EventSizes = std::map<std::uint64_t, std::size_t>;  // by revision
 class Journals : public testing::TestWithParam<std::string> {
  public:
   TemporaryFolder folder;
-  Caller node{open_url(url())};
+  std::string url = new_url();
+  Caller node{open_url(url)};
   Fence fence = node.own(0);
 
-  [[nodiscard]] std::string url() const {
+  [[nodiscard]] std::string new_url() const {
     if (GetParam() == "postgresql") return server("new_database");
     return GetParam() == "sqlite" ? "sqlite:" + folder / "data" : "memory:";
   }
@@ -106,6 +107,8 @@ TEST_P(Journals, ACommitAndItsRepeatReportTheTimeOfAllTheirEvents) {
     for (const Event& event : node.events(id)) EXPECT_EQ(event.time_ms, done.now_ms);
   }
   eventually([&] { return node.start_acquire({}).get().now_ms > done.now_ms; });
+  // As a node does while shards move to this database.
+  if (GetParam() == "postgresql") Psql{url}("UPDATE shardbus.writers SET time_ms = time_ms + 1");
   EXPECT_EQ(commit(first).now_ms, done.now_ms);
   EXPECT_GT(commit(node.next({{fence, {many_events("a", 32)}}})).now_ms, done.now_ms);
   EXPECT_EQ(commit(first).now_ms, 0);

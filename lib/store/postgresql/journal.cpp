@@ -128,20 +128,29 @@ std::vector<JournalSlice> read_journal_slices(
   return slices;
 }
 
-// The round trip delays the commit's replies, which only a large commit makes up for. The query
-// has the form of `record_commit`, so that it skips the old rows which a snapshot holds back.
-std::int64_t read_commit_time(Connection& db, const std::string& cluster, const Commit& commit) {
+// The round trip delays the commit's replies, which only a large commit makes up for. It asks one
+// of the events, because a move between databases also changes the time in `writers`.
+std::int64_t read_commit_time(Connection& db, const Commit& commit,
+                              const std::vector<Outcome>& outcomes,
+                              const std::function<std::int64_t(const std::string&)>& number_of) {
   constexpr std::size_t kFewestEvents = 32;
   std::size_t events = 0;
-  for (const ShardCommit& shard : commit.shards) {
-    for (const EntityWrite& write : shard.writes) events += write.events.size();
+  const Fence* fence = nullptr;
+  const EntityWrite* sample = nullptr;
+  for (std::size_t i = 0; i < commit.shards.size(); ++i) {
+    for (const EntityWrite& write : commit.shards[i].writes) {
+      if (outcomes.at(i) != Outcome::committed || write.events.empty()) continue;
+      events += write.events.size();
+      fence = &commit.shards[i].fence;
+      sample = &write;
+    }
   }
-  if (events < kFewestEvents) return 0;
-  Rows last = db.query_with_new_plan(
-      "SELECT number, time_ms FROM shardbus.writers "
-      "WHERE writer = $1::bigint AND cluster BETWEEN $2 AND $2 ORDER BY cluster DESC LIMIT 1",
-      {commit.writer, cluster});
-  return last.next() && last.u64(0) == commit.number ? last.i64(1) : 0;
+  if (sample == nullptr || events < kFewestEvents) return 0;
+  Rows row = db.query_with_new_plan(
+      "SELECT time_ms FROM shardbus.events "
+      "WHERE (type, id, revision, epoch) = ($1::bigint, $2, $3::bigint, $4::bigint)",
+      {number_of(fence->type), sample->id, sample->events.back().revision, fence->epoch});
+  return row.next() ? row.i64(0) : 0;
 }
 
 std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,

@@ -166,8 +166,9 @@ class ServerSession final : public Session {
     return outcomes;
   }
 
-  std::int64_t commit_time(const Commit& commit) override {
-    return read_commit_time(*db_, options_.cluster, commit);
+  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes) override {
+    return read_commit_time(*db_, commit, outcomes,
+                            [this](const std::string& name) { return type(name); });
   }
 
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {

@@ -104,7 +104,7 @@ class FileSession final : public Session {
     return outcomes;
   }
 
-  std::int64_t commit_time(const Commit& commit) override {
+  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& /*all*/) override {
     return writer_.number(
         "SELECT time_ms FROM writers WHERE cluster = ? AND writer = ? AND number = ?",
         {options_.cluster, commit.writer, commit.number});
