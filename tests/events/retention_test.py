@@ -33,6 +33,27 @@ def test_a_replay_of_a_trimmed_source_repeats_what_is_left_and_goes_on(node):
         await_kept(node, "copy", "a", [1, 2, 3, 4, 4, 5])
 
 
+def test_a_replay_does_not_pass_over_events_that_were_never_delivered(node):
+    brief, copy = node.client.entity("brief", "a"), archive("copy", "brief")
+    with hosting(node, copy):
+        await_row(node, "copy", state="running")
+        post(brief, 1, 2)
+        await_kept(node, "copy", "a", [1, 2])
+        await_row(node, "copy", sources=0)
+    await_row(node, "copy", state="no_receiver")
+    operate(node, "remove", "copy", "brief", "--yes")
+    post(brief, 3, 4, 5, 6)
+    post(brief, 7)
+    with hosting(node, copy):
+        await_row(node, "copy", state="running", parked=1)
+        operate(node, "replay", "copy", "brief", "--yes")
+        await_row(node, "copy", state="running")
+        post(node.client.entity("brief", "b"), "later")
+        await_kept(node, "copy", "b", ["later"])
+        operate(node, "skip", "copy", "brief", "a", 3)
+        await_kept(node, "copy", "a", [1, 2, 7])
+
+
 def test_a_replay_after_a_removal_still_begins_at_the_first_declaration(node):
     recent = archive("copy", "room", after="now", on_notice="note")
     room = node.client.entity("room", "a")

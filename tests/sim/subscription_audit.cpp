@@ -10,6 +10,9 @@ bool is_poison(std::string_view event) {
 void SubscriptionAudit::landed(const std::string& type, const store::EntityWrite& write) {
   if (type == "$subscriptions") {
     stored_.registry = subscription::Registry::decode(*write.state.value().data).value();
+    for (const subscription::Subscription& one : registry().all()) {
+      if (one.generation > 0) stored_.replays[one.source].insert(one.generation);
+    }
   } else if (type == kMirror) {
     for (const store::Event& event : write.events)
       on_mirrored(unpack<Mirrored>(event.data).value());
@@ -51,7 +54,7 @@ void SubscriptionAudit::on_mirrored(const Mirrored& seen) {
                            (seen.notice.empty() ? "" : " as " + seen.notice);
   ledger_.count(seen.notice.empty() ? "mirrored_events" : "notices_" + seen.notice);
   if (seen.notice == "replayed") {
-    if (++source.replays > registry().find(kMirror, seen.type)->generation)
+    if (++source.replays > stored_.replays[seen.type].size())
       ledger_.fail(what + ", without a replay");
     source.applied = source.owed_after = std::nullopt;
     return;

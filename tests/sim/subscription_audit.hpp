@@ -59,6 +59,7 @@ class SubscriptionAudit {
   const bool notices_;
   struct {
     subscription::Registry registry;
+    std::map<std::string, std::set<std::uint64_t>> replays;  // their generations, by source type
     std::map<Key, Source> sources;
   } stored_;
 };

@@ -9,6 +9,7 @@ namespace shardbus::subscription {
 namespace {
 
 using After = SubscriptionSpec::After;
+using Check = Progress::Check;
 using Position = wire::EventPosition;
 
 constexpr std::uint32_t kSearchPage = 32;
@@ -31,23 +32,35 @@ class Planner {
 
   Plan plan() && {
     if (is_searching(progress_)) return continue_search();
+    if (progress_.check == Check::reading) return finish_check();
     if (!cursor_.has_begun()) return begin();
-    if (cursor_.generation < source_.subscription.generation) return jump(Cursor().at, "replayed");
+    if (cursor_.generation < source_.subscription.generation) return replay();
     if (reached_ > source_.committed) return reset();
-    const bool has_own = !events_.empty() && events_.front().revision == reached_;
+    const bool has_own = has_own_event();
     if (has_own) {
       const Position own = Position::of(events_.front());
       if (progress_.confirmed && own != cursor_.at) return reset();
       cursor_.at = own;
       events_.erase(events_.begin());
+    } else if (progress_.confirmed && cursor_.at.time_ms != 0 && progress_.check != Check::fits) {
+      if (progress_.check == Check::differs) return reset();
+      progress_.check = Check::reading;
+      return {};
     }
     if (last_missing() == reached_) return continue_at_next();
     // Trimming leaves no holes. A read may end inside one, so only its first revision is certain.
-    if (has_own) return jump({.revision = reached_ + 1}, "erased");
-    return may_be_trimmed() ? expire() : jump({.revision = last_missing()}, "erased");
+    if (has_own) return jump(in_hole(reached_ + 1), "erased");
+    return may_be_trimmed() ? expire() : jump(in_hole(last_missing()), "erased");
   }
 
  private:
+  [[nodiscard]] bool has_own_event() const {
+    return !events_.empty() && events_.front().revision == reached_;
+  }
+  // A revision without an event. It keeps the epoch and time of the receiver's last one.
+  [[nodiscard]] Position in_hole(std::uint64_t revision) const {
+    return {Position::Kind::revision, revision, cursor_.at.epoch, cursor_.at.time_ms};
+  }
   [[nodiscard]] std::uint64_t last_missing() const {
     return events_.empty() ? source_.committed : events_.front().revision - 1;
   }
@@ -97,6 +110,15 @@ class Planner {
     return {};
   }
 
+  // Trimming removes the oldest events first. So the last one up to the cursor is the receiver's,
+  // unless all are gone or the database has gone back in time.
+  Plan finish_check() {
+    const bool fits = events_.empty() || (events_.front().epoch == cursor_.at.epoch &&
+                                          events_.front().time_ms == cursor_.at.time_ms);
+    progress_.check = fits ? Check::fits : Check::differs;
+    return {};
+  }
+
   // Whatever was written under the mark counts as new, even if the clock has not moved.
   Plan begin() {
     if (spec_.after == After::now && !progress_.search)
@@ -113,18 +135,27 @@ class Planner {
 
   [[nodiscard]] Plan expire() const {
     return jump(
-        {.revision = last_missing()}, "expired",
+        in_hole(last_missing()), "expired",
         {Errc::history_expired,
          "the revisions " + std::to_string(reached_ + 1) + " to " + std::to_string(last_missing()) +
              " were trimmed or erased; skip them, " +
              (cursor_.has_begun() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
   }
 
+  // Without notices, a replay passes over what is trimmed. So a loss has to be accepted before it.
+  [[nodiscard]] Plan replay() const {
+    const bool has_loss = !has_own_event() && last_missing() > reached_ && may_be_trimmed();
+    if (!has_loss || !spec_.on_notice.empty()) return jump(Cursor().at, "replayed");
+    Plan plan = expire();
+    plan.to.generation = cursor_.generation;
+    return plan;
+  }
+
   // After a notice, the receiver gets all events again. After a skip, it gets those that are newer
   // than its last one.
   Plan reset() {
     Position to = Cursor().at;
-    if (is_skipped("changed") && cursor_.at.kind != Position::Kind::cursor) {
+    if (is_skipped("changed") && cursor_.at.time_ms == 0) {
       to = {.revision = source_.committed};
     } else if (is_skipped("changed")) {
       if (!progress_.search) return start_search(cursor_.at.time_ms + 1, reached_);
@@ -186,7 +217,7 @@ Progress Progress::presumed(const Subscription& subscription, const Mark& mark) 
 }
 
 void Progress::confirm(const Cursor& reported) {
-  if (std::exchange(cursor, reported) != reported) search.reset();
+  if (std::exchange(cursor, reported) != reported) forget_reads();
   confirmed = true;
 }
 
@@ -199,6 +230,7 @@ Cursor Plan::after(std::size_t applied) const {
 JournalRange next_range(const Progress& progress, std::uint64_t committed) {
   if (is_searching(progress)) return {{}, 1, progress.search->highest, kSearchPage, true};
   const Cursor& cursor = progress.cursor;
+  if (progress.check == Check::reading) return {{}, 1, cursor.at.revision, 1, true};
   const bool is_bare = progress.confirmed && cursor.at.kind == Position::Kind::revision;
   const std::uint32_t own = cursor.has_begun() && !is_bare ? 1 : 0;
   return {.lowest = reached_by(progress) + 1 - own,

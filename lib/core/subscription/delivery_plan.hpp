@@ -15,14 +15,23 @@ struct Progress {
     bool done = false;
   };
 
+  // Whether the history up to a cursor is still the receiver's, if its own event is not there.
+  enum class Check : std::uint8_t { none, reading, fits, differs };
+
   // The cursor that the receiver has if nothing unusual has happened.
   static Progress presumed(const Subscription& subscription, const Mark& mark);
   void confirm(const Cursor& reported);
+  // What it has concluded from earlier reads may no longer hold.
+  void forget_reads() {
+    search.reset();
+    check = Check::none;
+  }
 
   Cursor cursor{};
   bool confirmed = false;    // by the receiver
   std::uint32_t limit = 32;  // of the events that are sent together
   std::optional<Search> search{};
+  Check check = Check::none;
 };
 
 struct Source {

@@ -88,7 +88,10 @@ std::string Cursor::encode() const {
 
 bool Cursor::matches(const Cursor& other) const {
   if (generation != other.generation || resets != other.resets) return false;
-  if (at.kind == other.at.kind) return at == other.at;
+  const auto is_bare = [](const Cursor& one) {
+    return one.at.kind == wire::EventPosition::Kind::revision;
+  };
+  if (!is_bare(*this) && !is_bare(other)) return at == other.at;
   return has_begun() && other.has_begun() && at.revision == other.at.revision;
 }
 

@@ -18,6 +18,7 @@ struct Cursor {
   [[nodiscard]] bool matches(const Cursor& other) const;
   friend bool operator==(const Cursor&, const Cursor&) = default;
 
+  // Past an erase or a loss, it is a bare revision with the epoch and time of the last event.
   wire::EventPosition at{wire::EventPosition::Kind::oldest};
   // These two keep a delayed delivery from matching once the cursor has gone back.
   std::uint64_t generation = 0;  // see Subscription

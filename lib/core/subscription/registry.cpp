@@ -55,6 +55,13 @@ void Subscription::begin_sweep() {
   sweep_from.emplace();
 }
 
+// A restored registry has forgotten generations that cursors in other databases still have.
+void Subscription::replay(std::int64_t now_ms) {
+  generation =
+      std::max(generation + 1, static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 0)));
+  begin_sweep();
+}
+
 // A new subscription has no epoch, and sweeps anyway. A former owner may still note an old one.
 void Subscription::note_epoch(std::uint64_t granted) {
   if (epoch != 0 && granted > epoch + 1) begin_sweep();

@@ -14,6 +14,7 @@ struct Subscription {
   [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
   void begin_sweep();
+  void replay(std::int64_t now_ms);
   // For each lease of the source's first shard. If an epoch was left out, its holder may not have
   // known the subscription, and so may have written events without marks.
   void note_epoch(std::uint64_t granted);
@@ -23,7 +24,7 @@ struct Subscription {
   std::string receiver{}, source{};
   SubscriptionSpec spec{};
   std::int64_t since_ms = 0;     // when it was declared, by the store's clock
-  std::uint64_t generation = 0;  // counts the replays
+  std::uint64_t generation = 0;  // grows with each replay
   // A sweep has each stored source compare its events with its receiver's cursor.
   std::uint64_t sweeps = 0;
   std::optional<std::string> sweep_from{};  // the lowest id that the last one has yet to visit

@@ -196,7 +196,7 @@ void Flow::read(std::uint32_t database) {
     } else {
       Progress& progress = lane->progress;
       if (std::exchange(lane->epoch, record.shard.epoch) != record.shard.epoch)
-        progress.search.reset();
+        progress.forget_reads();
       progress.limit = std::min(progress.limit, static_cast<std::uint32_t>(window_.size()));
       JournalRange range = next_range(progress, record.committed_revision);
       range.entity = {record.shard.type(), record.id, record.shard.number};

@@ -223,7 +223,7 @@ void RegistryKeeper::write() {
     if (attempt->outdated) return {};
     attempt->next = with_own_news(now_ms);
     for (Change& one : std::exchange(edits_, {})) {
-      const Status valid = one.edit(attempt->next);
+      const Status valid = one.edit(attempt->next, now_ms);
       valid ? attempt->changes.push_back(std::move(one)) : one.done(valid);
     }
     if (attempt->next == registry_) return {};

@@ -17,7 +17,7 @@ class RegistryKeeper {
  public:
   using Done = std::function<void(const Status&)>;
   // It runs again for each attempt, and changes nothing if it fails.
-  using Edit = std::function<Status(Registry&)>;
+  using Edit = std::function<Status(Registry&, std::int64_t now_ms)>;  // by the store's clock
 
   explicit RegistryKeeper(const Parts& parts);
 

@@ -170,7 +170,7 @@ void SubscriptionAdmin::warn_of_missing_sources(const std::vector<Subscription>&
 }
 
 void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
-  auto edit = [this, request](Registry& registry) -> Status {
+  auto edit = [this, request](Registry& registry, std::int64_t now_ms) -> Status {
     Subscription* const one = registry.find_live(request.receiver, request.source);
     const std::string& action = request.action;
     if (one == nullptr) return request.unknown();
@@ -179,8 +179,7 @@ void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
     if (action == "pause" || action == "resume") {
       one->paused = action == "pause";
     } else if (action == "replay" || action == "recheck") {
-      if (action == "replay") ++one->generation;
-      one->begin_sweep();
+      action == "replay" ? one->replay(now_ms) : one->begin_sweep();
     } else if (action != "remove") {
       return {Errc::invalid_argument,
               "`" + action +

@@ -121,7 +121,8 @@ void Sweep::save() {
   saved_ = parts_.context.now;
   ++open_;
   const auto self = shared_from_this();
-  auto note = [self, left = failed_.empty() ? unlisted_ : *failed_.begin()](Registry& registry) {
+  auto note = [self, left = failed_.empty() ? unlisted_ : *failed_.begin()](
+                  Registry& registry, std::int64_t /*now_ms*/) {
     const Subscription& own = self->subscription_;
     Subscription* const stored = registry.find_live(own.receiver, own.source);
     if (stored != nullptr && stored->sweep_from && self->is_for(*stored)) stored->sweep_from = left;

@@ -54,7 +54,7 @@ class DeliveryModel {
 
   void act() {
     const std::uint64_t choice = random_.below(100);
-    if (choice < 30) return append(!rolls_back_ && choice < 4);
+    if (choice < 30) return append(choice < 4 && !source_.history.empty());
     if (choice < 33) return lose_commit();
     if (choice < 70) return send(false);
     if (choice < 85 && !delayed_.empty())
@@ -107,7 +107,9 @@ class DeliveryModel {
 
   [[nodiscard]] JournalSlice read(const JournalRange& range) const {
     JournalSlice slice;
-    for (auto at = std::max(range.lowest, source_.trimmed + 1); at <= range.highest; ++at) {
+    const std::uint64_t lowest = std::max(range.lowest, source_.trimmed + 1);
+    for (auto step = lowest; step <= range.highest; ++step) {
+      const std::uint64_t at = range.backwards ? range.highest - (step - lowest) : step;
       const std::int64_t time = source_.history[at - 1];
       if (time == 0 || slice.events.size() == range.limit) continue;
       slice.events.push_back(
@@ -123,6 +125,7 @@ class DeliveryModel {
     const std::uint64_t committed = source_.history.size();
     const Plan plan = plan_delivery({subscription_, *source_.mark, committed}, *progress_,
                                     read(next_range(*progress_, committed)));
+    if (plan.kind == Plan::Kind::read) return;
     if (plan.kind == Plan::Kind::probe) return progress_->confirm(receiver_.cursor);
     if (plan.kind == Plan::Kind::rest) return rest();
     for (std::size_t i = 0; i < std::max<std::size_t>(plan.events.size(), 1); ++i) {
@@ -159,7 +162,7 @@ class DeliveryModel {
 
   Random random_;
   const BrokenRule broken_;
-  const bool rolls_back_ = random_.chance(0.5);  // otherwise it trims and erases
+  const bool rolls_back_ = random_.chance(0.5);  // otherwise it trims
   const bool shares_database_ = random_.chance(0.3);
   const Subscription subscription_{
       .spec = {.after = SubscriptionSpec::After::oldest, .on_notice = "note"}};
