@@ -88,10 +88,10 @@ std::string Cursor::encode() const {
 
 bool Cursor::matches(const Cursor& other) const {
   if (generation != other.generation || resets != other.resets) return false;
-  const auto is_bare = [](const Cursor& one) {
-    return one.at.kind == wire::EventPosition::Kind::revision;
+  const auto is_bare = [](const wire::EventPosition& one) {
+    return one == wire::EventPosition{.revision = one.revision};
   };
-  if (!is_bare(*this) && !is_bare(other)) return at == other.at;
+  if (!is_bare(at) && !is_bare(other.at)) return at == other.at;
   return has_begun() && other.has_begun() && at.revision == other.at.revision;
 }
 

@@ -128,17 +128,20 @@ class DeliveryModel {
     if (plan.kind == Plan::Kind::read) return;
     if (plan.kind == Plan::Kind::probe) return progress_->confirm(receiver_.cursor);
     if (plan.kind == Plan::Kind::rest) return rest();
+    // A round is sent whole, so the deliveries after a refused one arrive too.
+    bool refused = false;
     for (std::size_t i = 0; i < std::max<std::size_t>(plan.events.size(), 1); ++i) {
-      delayed_.push_back({progress_->cursor, plan.after(i + 1),
+      delayed_.push_back({i == 0 ? progress_->cursor : plan.after(i), plan.after(i + 1),
                           plan.events.empty() ? 0 : std::stoll(plan.events[i].data), plan.notice,
                           timeline_});
       if (!reliably && random_.chance(0.3)) return;
       const bool applied = receive(delayed_.back());
+      if (refused) continue;
       progress_->confirm(receiver_.cursor);
-      if (!applied) return;
-      source_.mark->acknowledged = receiver_.cursor.at.revision;
+      refused = !applied;
+      if (applied) source_.mark->acknowledged = receiver_.cursor.at.revision;
     }
-    if (broken_ == BrokenRule::mark_removed_early) rest();
+    if (!refused && broken_ == BrokenRule::mark_removed_early) rest();
   }
 
   void rest() {
