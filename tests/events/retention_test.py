@@ -1,8 +1,11 @@
 """What a receiver gets of a history that was trimmed or erased, and how long events wait for it."""
 
+import contextlib
+import sqlite3
+
 import pytest
 import shardbus
-from archives import archive, await_kept, await_row, kept, operate
+from archives import archive, await_kept, await_row, broken, kept, operate
 from cluster import PATIENT, Cluster
 from rooms import Brief, Room, post, revisions, serving
 from waiting import wait_until
@@ -119,3 +122,21 @@ def test_idle_sources_wait_for_an_absent_receiver_for_fourteen_days(events):
             with hosting(node, *receivers):
                 await_kept(node, "copy", "a", [f"(expired {events + 1})"])
                 await_row(node, "digest", parked=1)
+
+
+def test_a_receiver_catches_up_with_a_store_that_was_offline_for_longer(tmp_path):
+    url, copy = f"sqlite:{tmp_path}/db", archive("copy", "brief")
+    texts = ["bad", *range(500)]
+    broken.add("bad")
+    with serving(url) as node, hosting(node, copy):
+        await_row(node, "copy", state="running")
+        post(node.client.entity("brief", "a"), *texts)
+        await_row(node, "copy", parked=1)
+    broken.clear()
+    age = [20 * DAY_MS]
+    with contextlib.closing(sqlite3.connect(tmp_path / "db")) as file, file:
+        assert file.execute("UPDATE reminders SET due_ms = due_ms - ? WHERE due_ms > 1 << 52",
+                            age).rowcount == 1
+        file.execute("UPDATE events SET time_ms = time_ms - ?", age)
+    with serving(url) as node, hosting(node, copy):
+        await_kept(node, "copy", "a", texts)

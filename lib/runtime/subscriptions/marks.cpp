@@ -48,9 +48,10 @@ Status Marks::unpark(Record& record, const Delivery& command) {
   return {};
 }
 
+// It ignores the age of the marks, or a receiver's progress would cost it the rest of its backlog.
 void Marks::save(Record& record, const Mark& mark) {
   put_row(parts_.table, record, mark.row());
-  trim(record, trim_limit(record, mark.trim_to));
+  trim(record, trim_limit(record, mark.trim_to, 0));
 }
 
 // The newest event stays, so that a changed history can be recognised. An erase is newer than that.
@@ -79,13 +80,16 @@ bool Marks::resume_trimming(Record& record, std::string_view receiver) {
   return before < mark.intact && mark.intact < mark.trim_to;
 }
 
-// One mark past its limit costs the others nothing, so all take what the strictest allows.
 std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted) {
+  return trim_limit(record, wanted, parts_.now_ms());
+}
+
+// One mark past its limit costs the others nothing, so all take what the strictest allows.
+std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted, std::int64_t now_ms) {
   if (wanted == 0) return 0;
   std::vector<EntityPositions::Marked>& marks = EntityPositions::of(record).marks;
   std::uint64_t allowed = wanted;
-  for (const auto& one : marks)
-    allowed = std::min(allowed, one.mark.trim_limit(wanted, parts_.now_ms()));
+  for (const auto& one : marks) allowed = std::min(allowed, one.mark.trim_limit(wanted, now_ms));
   const store::State& state = record.stored.state;
   for (auto& one : marks) {
     const bool erases =

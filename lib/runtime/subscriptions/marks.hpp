@@ -27,6 +27,8 @@ class Marks {
   void on_purged(Record& record);
 
  private:
+  // `now_ms` decides which marks are too old to spare anything.
+  std::uint64_t trim_limit(Record& record, std::uint64_t wanted, std::int64_t now_ms);
   void trim(Record& record, std::uint64_t revision);
 
   const Parts& parts_;

@@ -11,7 +11,7 @@ void OverdueScan::step() {
   constexpr std::size_t kPage = 500;
   if (next_deadline() > parts_.context.now) return;
   if (!query_) {
-    next_ = parts_.context.app_now() + std::chrono::hours(1);
+    next_ = parts_.context.app_now() + kPeriod;
     query_ = Mark::query(subscription_.source, subscription_.number);
     query_->to_due = query_->from_due + parts_.now_ms() - Mark::kSparedFor.count() - 1;
     query_->limit = static_cast<std::uint32_t>(std::min(kPage, parts_.window()));

@@ -1,22 +1,29 @@
-// Ends the sparing of events that have waited too long for a receiver that is absent or paused.
+// Ends the sparing of events that have waited too long for their receiver.
 #pragma once
 
 #include "runtime/subscriptions/parts.hpp"
 
 namespace shardbus::subscription {
 
-// A write or a delivery applies Mark::kSparedFor by itself, but an idle or erased source has
-// neither. So every hour, this has the sources with older marks trim what those have held back.
+// A write applies Mark::kSparedFor by itself, but an idle or erased source has none. So every hour,
+// this has the sources with older marks trim what those have held back. It waits for an hour first,
+// so that receivers can catch up with a store that has been offline.
 class OverdueScan : public std::enable_shared_from_this<OverdueScan> {
  public:
   OverdueScan(const Parts& parts, Subscription subscription)
       : parts_(parts), subscription_(std::move(subscription)) {}
 
+  // A restored registry may give its number to another subscription.
+  [[nodiscard]] bool is_for(const Subscription& other) const {
+    return other.receiver == subscription_.receiver && other.source == subscription_.source;
+  }
   void step();
   [[nodiscard]] Time next_deadline() const;
   [[nodiscard]] bool is_busy() const { return open_ > 0 || next_deadline() <= parts_.context.now; }
 
  private:
+  static constexpr Duration kPeriod = std::chrono::hours(1);
+
   void on_page(const Result<std::vector<BacklogRow>>& rows);
   void trim(const std::string& id);
 
@@ -24,7 +31,7 @@ class OverdueScan : public std::enable_shared_from_this<OverdueScan> {
   const Subscription subscription_;
   std::optional<BacklogQuery> query_;  // for the next page
   std::size_t open_ = 0;
-  Time next_{};  // by the application's clock
+  Time next_ = parts_.context.app_now() + kPeriod;
 };
 
 }  // namespace shardbus::subscription

@@ -229,10 +229,10 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   }
 
   void review_overdue(Work& work, const Subscription* one) {
-    const bool waits = one != nullptr && (!work.flow || work.flow->is_suspended()) &&
-                       !parts_.context.has_member_before_0_4 && parts_.has_first_shard(one->source);
-    if (!waits) work.overdue.reset();
-    if (waits && !work.overdue) work.overdue = std::make_shared<OverdueScan>(parts_, *one);
+    const bool scans = one != nullptr && !one->removed && !parts_.context.has_member_before_0_4 &&
+                       parts_.has_first_shard(one->source);
+    if (work.overdue && (!scans || !work.overdue->is_for(*one))) work.overdue.reset();
+    if (scans && !work.overdue) work.overdue = std::make_shared<OverdueScan>(parts_, *one);
   }
 
   void step_flow(Work& work) {
