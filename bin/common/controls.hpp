@@ -32,7 +32,18 @@ inline std::size_t character_size(std::string_view text) {
   }
   const bool overlong =
       (first == 0xe0 && text < "\xe0\xa0") || (first == 0xf0 && text < "\xf0\x90");
-  return overlong ? 0 : size;
+  const bool unassignable =
+      (first == 0xed && text >= "\xed\xa0") || (first == 0xf4 && text >= "\xf4\x90");
+  return overlong || unassignable ? 0 : size;
+}
+
+inline bool is_utf8(std::string_view text) {
+  while (!text.empty()) {
+    const std::size_t size = character_size(text);
+    if (size == 0) return false;
+    text.remove_prefix(size);
+  }
+  return true;
 }
 
 // The last step of all output. Controls other than newline and tab become \uXXXX, so JSON and TOML

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <shardbus/values/patch_format.hpp>
 
+#include "common/controls.hpp"
+
 namespace shardbusd {
 namespace {
 
@@ -11,6 +13,15 @@ using shardbus::Delivery;
 using shardbus::Errc;
 using shardbus::Status;
 using std::chrono::milliseconds;
+
+struct TextChecker : msgpack::null_visitor {
+  bool visit_str(const char* text, std::uint32_t size) {
+    is_valid = shardbus_tools::is_utf8({text, size});
+    return is_valid;
+  }
+
+  bool is_valid = true;
+};
 
 // One message that a follower cannot read would stop them all. A handler's `too_large` would reach
 // its caller as a failure that may have had an effect.
@@ -22,10 +33,12 @@ Status check_message(std::string_view message) {
   }
   if (message.starts_with(shardbus::detail::kPatchMarker))
     return {Errc::invalid_argument, "an array that begins with \"$patch\" is reserved; wrap it"};
-  msgpack::null_visitor visitor;
+  TextChecker texts;
   std::size_t end = 0;
-  if (msgpack::parse(message.data(), message.size(), end, visitor) && end == message.size())
+  if (msgpack::parse(message.data(), message.size(), end, texts) && end == message.size())
     return {};
+  if (!texts.is_valid)
+    return {Errc::decode_failed, "a text in the message is not UTF-8; pack it as bytes"};
   return {Errc::decode_failed, "the message is not one MessagePack value; pack it first"};
 }
 

@@ -55,7 +55,7 @@ def test_a_message_that_no_reader_could_take_fails_alone(cluster, sockets, threa
     node = cluster.add("a", *flags(), "--workers", threads)
     sender = sockets.push(node.daemon)
     bad = [b"text", b"\x92\x01", b"\xdd\xff\xff\xff\xff", msgpack.packb(["$patch", 1, 0, {}]),
-           msgpack.packb(bytes(1_043_708))]
+           msgpack.packb(bytes(1_043_708)), b"\xa1\xff", b"\x81\xa3\xed\xa0\x80\x01"]
     for number, payload in enumerate(bad):
         sender.send_multipart([b"topic", b"news", b"publish", payload])
         push(sender, [number])

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/controls.hpp"
 #include "ctl/keys/key_column.hpp"
 #include "ctl/keys/table_signs.hpp"
 
@@ -54,16 +55,6 @@ class KeyCounts {
 
   std::array<Part, kParts> parts_;
 };
-
-bool is_utf8(std::string_view text) {
-  int expected = 0;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (((byte & 0xc0) == 0x80) != (expected > 0) || byte > 0xf4) return false;
-    expected = expected > 0 ? expected - 1 : (byte >= 0xc0) + (byte >= 0xe0) + (byte >= 0xf0);
-  }
-  return expected == 0;
-}
 
 bool names_a_total(std::string_view key) {
   const std::string name = plain_name(key.substr(0, key.find_last_not_of(':') + 1));
@@ -122,7 +113,7 @@ KeySample read_key_sample(std::FILE* file, const std::string& name, std::uint32_
           number);
       quoted.note(key.size() > 1 && key.front() == '"' && key.back() == '"', number);
       totals.note(!column.empty() && names_a_total(key), number);
-      foreign.note(!is_utf8(key), number);
+      foreign.note(!shardbus_tools::is_utf8(key), number);
     }
     const std::uint32_t shard = shardbus::standard_shard(key, shard_count);
     const std::uint64_t count = counts.add(key);
