@@ -61,6 +61,29 @@ def test_a_release_that_has_only_the_method_gets_no_event(postgres, names):
             assert [kept(nodes[0], "copy", entity) for entity in IDS] == [["x"]] * len(IDS)
 
 
+def test_a_cpp_host_without_a_description_gets_no_event(postgres):
+    @shardbus.define("topic")
+    class Subscriber(Posts):
+        @shardbus.subscribes("room")
+        def publish(self, item):
+            self.ctx.emit(Posted(item.event["text"]))
+
+    with Cluster(*PATIENT, "--store", postgres.new_database()) as cluster:
+        (a,) = cluster.start("a")
+        cluster.worker(a, [Room, Subscriber])
+        await_row(a, "topic", state="running")
+        b = cluster.add("b", "--builtin-topic", "true")
+        wait_until(lambda: "b" in a.owners("topic"), "b has shards of topic", TIMEOUT)
+        for entity in IDS:
+            post(a.client.entity("room", entity), "x")
+        wait_until(lambda: await_row(a, "topic")["sources"] < len(IDS), "some are done", TIMEOUT)
+        b.stop()
+        operate(a, "wait", "topic", "room")
+        for entity in IDS:
+            assert [one.event for one in a.client.entity("topic", entity).history()] == [
+                {"$type": "Posted", "text": "x"}]
+
+
 def test_releases_that_use_one_method_for_different_sources_get_their_own_events(node):
     with hosting(node, archive_of_one_source("room")):
         await_row(node, "copy", state="running")

@@ -58,9 +58,13 @@ Pause LocalBackend::route(Work& work, Letter* letter) {
 
 [[gnu::noinline]] Pause LocalBackend::route_among_releases(Work& work, Letter* letter) {
   const TypeInfo& type = *work.shard->kind.info;
-  if (type.description == nullptr ||
-      (letter != nullptr && letter->traits.kind == LetterTraits::Kind::passivate))
-    return Pause::none;
+  if (letter != nullptr && letter->traits.kind == LetterTraits::Kind::passivate) return Pause::none;
+  if (type.description == nullptr) {
+    if (letter == nullptr || !ReleaseNeeds::is_unsubscribed(work, *letter, 0)) return Pause::none;
+    const Need need = ReleaseNeeds::with_message({}, work, *letter);
+    waits_.wait(work, letter, ReleaseNeeds::missing_subscription(work, *letter, need), 0);
+    return Pause::entity;
+  }
   const Profile& own = type.workers.profiles.front();
   Need need = ReleaseNeeds::of_data(work);
   std::optional<Missing> missing;

@@ -113,6 +113,17 @@ Missing ReleaseNeeds::missing_data(const Work& work, const Need& need, const Pro
   return missing;
 }
 
+Missing ReleaseNeeds::missing_subscription(const Work& work, const Letter& event,
+                                           const Need& need) {
+  const TypeReleases& releases = *work.shard->kind.info->releases;
+  Missing missing{need, "the subscription to " + source_of(event)};
+  for (const release::Release& one : releases.history().releases()) {
+    if (!one.retired && subscribes(releases, one.description->digest, event))
+      missing.release = one.number;
+  }
+  return missing;
+}
+
 // A caller does not wait for a release that has been replaced by a later one. A stored message may
 // have been written for it. For a defined type, that waits until the release is retired.
 std::optional<Missing> ReleaseNeeds::missing_for(const Work& work, const Letter& letter,
@@ -120,14 +131,7 @@ std::optional<Missing> ReleaseNeeds::missing_for(const Work& work, const Letter&
   const TypeInfo& type = *work.shard->kind.info;
   const TypeReleases& releases = *type.releases;
   const wire::Message& message = letter.message();
-  if (is_unsubscribed(work, letter, host.release)) {
-    Missing missing{need, "the subscription to " + source_of(letter)};
-    for (const release::Release& one : releases.history().releases()) {
-      if (!one.retired && subscribes(releases, one.description->digest, letter))
-        missing.release = one.number;
-    }
-    return missing;
-  }
+  if (is_unsubscribed(work, letter, host.release)) return missing_subscription(work, letter, need);
   const release::Gaps* const gaps = releases.gaps_of(host.release);
   std::optional<release::Lack> lack;
   if (gaps != nullptr) lack = gaps->lack_in(message.method, message.payload);

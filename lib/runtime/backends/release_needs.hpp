@@ -35,6 +35,8 @@ class ReleaseNeeds {
   // For an inactive entity that `host` cannot load.
   static Missing missing_data(const Work& work, const Need& need, const Profile& host,
                               bool hosts_move);
+  // For an event whose subscription the host does not declare.
+  static Missing missing_subscription(const Work& work, const Letter& event, const Need& need);
   // For a message that `host` cannot take. Nothing: no release is awaited, so `host` refuses it.
   std::optional<Missing> missing_for(const Work& work, const Letter& letter, const Need& need,
                                      const Profile& host);
