@@ -41,7 +41,6 @@ class Site(Cluster):
 
     def received(self, entity):
         a = self["a"]
-        wait_until(lambda: a.ctl("subscriptions").returncode == 0, "the list can be read")
         with shardbus.Worker(a.address, [Revisions]):
             a.ctl_json("subscriptions", "wait", "revisions", "counter", "--timeout", f"{TIMEOUT}s")
             return a.client.entity("revisions", entity).ask("get", timeout=TIMEOUT)
@@ -78,6 +77,16 @@ def test_events_arrive_from_a_node_that_wrote_only_during_the_outage(server):
         b.kill()
         site.allow_first(True)
         assert site.received("ann") == [1]
+
+
+def test_a_wait_goes_on_during_the_outage_and_names_it_at_its_timeout(server):
+    with Site(server, *PATIENT) as site:
+        a = site.bring_up()
+        assert site.received("bob") == [1]
+        site.allow_first(False)
+        done = a.ctl("subscriptions", "wait", "revisions", "counter", "--timeout", "3s")
+        assert "has not caught up: store_unavailable" in done.stderr
+        site.allow_first(True)
 
 
 @pytest.mark.full

@@ -141,20 +141,16 @@ Revisions unacknowledged(Session& session, const SubscriptionArguments& given,
 
 // Writers may never pause, so it waits for the revisions that the sources had when the subscription
 // was first seen running. Before that, the backlog may lack some of them.
-void await_subscription(const Globals& globals, const SubscriptionArguments& given) {
-  const auto now = &std::chrono::steady_clock::now;
-  const auto deadline = now() + globals.timeout;
-  Session session(globals);
-  std::optional<Revisions> left;
-  std::string why = "it does not exist", remedy = "check both names, and start its receiver";
-  while (now() < deadline) {
+struct CatchUp {
+  // Returns the subscription's row once it has caught up.
+  std::optional<Json> poll(Session& session) {
     const bool is_confirmed =
         left || session.ask_node("", "confirm_subscription", given.request()) == true;
     for (const Json& row : session.ask_node("", "subscriptions", nullptr)) {
       if (row.at("receiver") != given.receiver || row.at("source") != given.source) continue;
       const bool runs = is_confirmed && row.at("state") == "running";
       if (runs && row.at("parked") == 0 && (row.at("sources") == 0 || (left && left->empty())))
-        return print(globals, row, [](const Json&) { return "caught up\n"; });
+        return std::optional<Json>(std::in_place, row);
       left = runs ? std::optional(unacknowledged(session, given, left)) : std::nullopt;
       why = "its state is " + cell(row.at("state")) + ", with " + row.at("events").dump() +
             " waiting events and " + row.at("parked").dump() + " parked sources";
@@ -162,9 +158,33 @@ void await_subscription(const Globals& globals, const SubscriptionArguments& giv
                                            : "see `shardbusctl subscriptions`, or raise --timeout";
       if (!runs && row.at("state") == "running") why = "the first shard of its source has no lease";
     }
+    return std::nullopt;
+  }
+
+  const SubscriptionArguments& given;
+  std::optional<Revisions> left{};
+  std::string why = "it does not exist", remedy = "check both names, and start its receiver";
+};
+
+void await_subscription(const Globals& globals, const SubscriptionArguments& given) {
+  const auto now = &std::chrono::steady_clock::now;
+  const auto deadline = now() + globals.timeout;
+  Session session(globals);
+  CatchUp catch_up{given};
+  while (now() < deadline) {
+    try {
+      if (const std::optional<Json> row = catch_up.poll(session))
+        return print(globals, *row, [](const Json&) { return "caught up\n"; });
+    } catch (const Failure& failure) {
+      if (!failure.status || failure.status->code() != shardbus::Errc::store_unavailable) throw;
+      catch_up.left.reset();  // a failover may call for a sweep
+      catch_up.why = failure.status->message();
+      catch_up.remedy = "check the databases, or raise --timeout";
+    }
     std::this_thread::sleep_for(milliseconds(200));
   }
-  fail(Exit::not_met, given.name() + " has not caught up: " + why + "; " + remedy);
+  fail(Exit::not_met,
+       given.name() + " has not caught up: " + catch_up.why + "; " + catch_up.remedy);
 }
 
 CLI::App& add_for_subscription(CLI::App& parent, std::string_view name, const char* help,
