@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "base/hash.hpp"
 #include "wire/fields.hpp"
 
 namespace shardbus::wire {
@@ -24,29 +25,43 @@ Status no_position(std::string_view given) {
 
 }  // namespace
 
-std::optional<EventPosition> EventPosition::parse(std::string_view text) {
+EntityTag EntityTag::of(std::string_view type, std::string_view id) {
+  const std::uint64_t hash = fnv1a64(id, fnv1a64_add(fnv1a64(type), '\xff'));
+  return {static_cast<std::uint32_t>(hash ^ (hash >> 32U))};
+}
+
+Result<EventPosition> EventPosition::parse(std::string_view text, EntityTag entity) {
   if (text == "now") return EventPosition{Kind::now};
   if (text == "oldest") return EventPosition{Kind::oldest};
+  std::string_view rest = text;
   EventPosition found;
-  if (!take_position_number(text, found.revision) || found.revision > kMaxWireInteger) return {};
-  if (text.empty()) return found;
-  const auto take_next = [&text](auto& number) {
-    return text.starts_with('-') && take_position_number(text = text.substr(1), number);
+  if (!take_position_number(rest, found.revision) || found.revision > kMaxWireInteger)
+    return no_position(text);
+  if (rest.empty()) return found;
+  const auto take_next = [&rest](auto& number) {
+    return rest.starts_with('-') && take_position_number(rest = rest.substr(1), number);
   };
   found.kind = Kind::cursor;
-  if (found.revision == 0 || !take_next(found.epoch) || !take_next(found.time_ms)) return {};
-  return text.empty() ? std::optional(found) : std::nullopt;
+  EntityTag named = entity;
+  if (found.revision == 0 || !take_next(found.epoch) || !take_next(found.time_ms) ||
+      (!rest.empty() && !take_next(named.value)) || !rest.empty())
+    return no_position(text);
+  if (named == entity) return found;
+  return Status(Errc::history_changed, "the cursor " + found.text(named) +
+                                           " belongs to another entity; keep one for each entity");
 }
 
-std::string EventPosition::text() const {
+std::string EventPosition::text(EntityTag entity) const {
   if (!has_revision()) return kind == Kind::now ? "now" : "oldest";
   if (kind == Kind::revision) return std::to_string(revision);
-  return std::to_string(revision) + "-" + std::to_string(epoch) + "-" + std::to_string(time_ms);
+  return std::to_string(revision) + "-" + std::to_string(epoch) + "-" + std::to_string(time_ms) +
+         "-" + std::to_string(entity.value);
 }
 
-Result<EventsRequest> parse_events_request(const WatchRequest& watch) {
+Result<EventsRequest> parse_events_request(const WatchRequest& watch, std::string_view id) {
   constexpr std::uint32_t kUsualPage = 100;
-  EventsRequest request{.follows = watch.method == kFollow};
+  EventsRequest request{.follows = watch.method == kFollow,
+                        .entity = EntityTag::of(watch.type, id)};
   std::uint64_t limit = request.follows ? EventsRequest::kLimitMax : kUsualPage;
   std::optional<std::string_view> after, before;
   Cursor in(watch.payload);
@@ -75,8 +90,9 @@ Result<EventsRequest> parse_events_request(const WatchRequest& watch) {
   request.backwards = before.has_value();
   const bool continues = !watch.cursor.empty();
   const std::string_view text = continues ? watch.cursor : before.value_or(after.value_or("0"));
-  const std::optional<EventPosition> from = EventPosition::parse(text);
-  if (!from || (continues && !from->has_revision())) return no_position(text);
+  const Result<EventPosition> from = EventPosition::parse(text, request.entity);
+  if (!from) return from.error();
+  if (continues && !from->has_revision()) return no_position(text);
   request.from = *from;
   request.waits = continues && request.follows;
   request.resumes = request.resumes || continues;
@@ -84,7 +100,7 @@ Result<EventsRequest> parse_events_request(const WatchRequest& watch) {
 }
 
 std::string packed(std::string_view type, const EventsRequest& request) {
-  const std::string from = request.from.text();
+  const std::string from = request.from.text(request.entity);
   std::string payload;
   Writer to(payload);
   to.map(3);
@@ -98,16 +114,16 @@ std::string packed(std::string_view type, const EventsRequest& request) {
                              request.waits ? std::string_view(from) : ""});
 }
 
-void write_event_elements(Writer& to, const store::Event& event) {
+void write_event_elements(Writer& to, const store::Event& event, EntityTag entity) {
   to.uint(event.revision);
-  to.str(EventPosition::of(event).text());
+  to.str(EventPosition::of(event).text(entity));
   to.uint(static_cast<std::uint64_t>(std::max<std::int64_t>(event.time_ms, 0)));
   to.uint(event.version);
   to.bin(event.data);
 }
 
-std::string packed(const EventsPage& page) {
-  const std::string next = page.next.text();
+std::string packed(const EventsPage& page, EntityTag entity) {
+  const std::string next = page.next.text(entity);
   std::string value;
   Writer to(value);
   to.array(2);
@@ -115,14 +131,14 @@ std::string packed(const EventsPage& page) {
   to.array(page.events.size());
   for (const store::Event& event : page.events) {
     to.array(5);
-    write_event_elements(to, event);
+    write_event_elements(to, event, entity);
   }
   return packed(WatchAnswer{next, value});
 }
 
 std::string packed_repeat(const EventsRequest& request) {
   const bool keeps = request.follows ? request.waits : request.from.has_revision();
-  return packed(WatchAnswer{keeps ? request.from.text() : ""});
+  return packed(WatchAnswer{keeps ? request.from.text(request.entity) : ""});
 }
 
 }  // namespace shardbus::wire

@@ -10,6 +10,15 @@ namespace shardbus::wire {
 // Of an event. It leaves room for the page around it.
 inline constexpr std::size_t kFollowedBytesMax = kWatchedBytesMax - 256;
 
+// A hash of an entity's type and id. The events of one commit may agree in all else that their
+// cursors hold.
+struct EntityTag {
+  static EntityTag of(std::string_view type, std::string_view id);
+  friend bool operator==(const EntityTag&, const EntityTag&) = default;
+
+  std::uint32_t value = 0;
+};
+
 // A place in an entity's history.
 struct EventPosition {
   enum class Kind : std::uint8_t { revision, cursor, oldest, now };
@@ -17,8 +26,9 @@ struct EventPosition {
   static EventPosition of(const store::Event& event) {
     return {Kind::cursor, event.revision, event.epoch, event.time_ms};
   }
-  static std::optional<EventPosition> parse(std::string_view text);
-  [[nodiscard]] std::string text() const;
+  // Errors: invalid_argument, history_changed (it is a cursor of another entity).
+  static Result<EventPosition> parse(std::string_view text, EntityTag entity);
+  [[nodiscard]] std::string text(EntityTag entity) const;
   [[nodiscard]] bool has_revision() const { return kind <= Kind::cursor; }
   friend bool operator==(const EventPosition&, const EventPosition&) = default;
 
@@ -40,6 +50,7 @@ struct EventsRequest {
   bool follows = false;
   bool waits = false;    // its follower has had a first page, so an empty one is of no use
   bool resumes = false;  // its follower knows that the type exists
+  EntityTag entity{};
 };
 
 struct EventsPage {
@@ -47,14 +58,14 @@ struct EventsPage {
   std::vector<store::Event> events{};
 };
 
-// For a watch of kFollow or kHistory. Errors: invalid_argument.
-Result<EventsRequest> parse_events_request(const WatchRequest& watch);
+// For a watch of kFollow or kHistory. Errors: as for a position.
+Result<EventsRequest> parse_events_request(const WatchRequest& watch, std::string_view id);
 // As a WatchRequest. Equal requests give equal bytes.
 std::string packed(std::string_view type, const EventsRequest& request);
 // The five elements of an event, without the head of their array.
-void write_event_elements(Writer& to, const store::Event& event);
+void write_event_elements(Writer& to, const store::Event& event, EntityTag entity);
 // As a WatchAnswer.
-std::string packed(const EventsPage& page);
+std::string packed(const EventsPage& page, EntityTag entity);
 // The WatchAnswer that has its sender ask again.
 std::string packed_repeat(const EventsRequest& request);
 

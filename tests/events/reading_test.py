@@ -101,6 +101,20 @@ def test_an_erasure_ends_the_followers(node, how):
     assert revisions(room, after="oldest") == [3]
 
 
+@pytest.mark.parametrize("name", [("room", "other"), ("brief", "own")])
+def test_the_cursor_of_another_entity_is_refused(node, name):
+    own, other = node.client.entity("room", "own"), node.client.entity(*name)
+    for room in (own, other):
+        post(room, 1)
+    first, theirs = own.history()[0], other.history()[0]
+    cursor = first.cursor.replace(str(first.time_ms), str(theirs.time_ms))  # as if in one commit
+    for way in ("after", "before"):
+        with pytest.raises(shardbus.HistoryChanged, match="belongs to another entity"):
+            other.history(**{way: cursor})
+    with pytest.raises(shardbus.HistoryChanged), other.follow(cursor) as follower:
+        follower.next(TIMEOUT)
+
+
 def test_a_type_without_events_says_so(node):
     with pytest.raises(shardbus.InvalidArgument, match="counter stores no events"):
         revisions(node.client.entity("counter", "a"))

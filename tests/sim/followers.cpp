@@ -48,10 +48,15 @@ void EventFollowers::poll(Reader& reader) {
   });
 }
 
+Result<wire::EventPosition> EventFollowers::position_of(const Reader& reader,
+                                                        std::string_view text) const {
+  const std::string& type = branch_.type_of(reader.account).name;
+  return wire::EventPosition::parse(text, wire::EntityTag::of(type, Books::id_of(reader.account)));
+}
+
 void EventFollowers::on_page(Reader& reader, std::string_view payload) {
   const wire::WatchAnswer answer = wire::parse_watch_answer(payload).value();
-  auto at =
-      wire::EventPosition::parse(reader.cursor.empty() ? reader.start : reader.cursor).value();
+  auto at = position_of(reader, reader.cursor.empty() ? reader.start : reader.cursor).value();
   reader.cursor = answer.cursor;
   if (!answer.value) return;
   const auto page = detail::unpack_event_page(*answer.value);
@@ -64,7 +69,7 @@ void EventFollowers::on_page(Reader& reader, std::string_view payload) {
       fail(reader, name + ", which is not committed at that revision");
     if (reader.seen.value_or(posting.parent) != posting.parent ||
         (at.has_revision() && at.revision + 1 != event.revision))
-      fail(reader, name + " after " + at.text());
+      fail(reader, name + " after " + std::to_string(at.revision));
     branch_.ledger.count("followed_events");
     reader.seen = number;
     at = {.revision = event.revision};
@@ -96,7 +101,7 @@ void EventFollowers::fail(const Reader& reader, const std::string& what) {
 
 std::string EventFollowers::behind() const {
   for (const Reader& reader : readers_) {
-    const auto at = wire::EventPosition::parse(reader.cursor);
+    const auto at = position_of(reader, reader.cursor);
     const std::size_t head = branch_.books.head(reader.account);
     if (closed_ || (at && at->revision == branch_.books.revision(reader.account) &&
                     reader.seen.value_or(head) == head))

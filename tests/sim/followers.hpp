@@ -3,6 +3,7 @@
 
 #include "sim/account.hpp"
 #include "sim/world.hpp"
+#include "wire/events_codec.hpp"
 
 namespace shardbus::sim {
 
@@ -28,6 +29,8 @@ class EventFollowers {
 
   void revive_later(Reader& reader);
   void poll(Reader& reader);
+  [[nodiscard]] Result<wire::EventPosition> position_of(const Reader& reader,
+                                                        std::string_view text) const;
   void on_page(Reader& reader, std::string_view payload);
   void on_error(Reader& reader, const ReplyView& reply);
   void fail(const Reader& reader, const std::string& what);

@@ -211,13 +211,14 @@ std::string Delivery::headers(const store::Timeline& sender, std::uint32_t death
   return deaths == 0 ? all : wire::with_tries(all, {.deaths = {deaths}});
 }
 
-std::string packed_event(const store::Event& event, std::string_view source_id) {
-  constexpr std::size_t kFramingBytes = 80;
+std::string packed_event(const store::Event& event, std::string_view source_id,
+                         wire::EntityTag source) {
+  constexpr std::size_t kFramingBytes = 96;
   std::string payload;
   payload.reserve(kFramingBytes + event.data.size() + source_id.size());
   wire::Writer out(payload);
   out.array(6);
-  wire::write_event_elements(out, event);
+  wire::write_event_elements(out, event, source);
   out.bin(source_id);
   return payload;
 }

@@ -103,7 +103,8 @@ struct Delivery {
 };
 
 // The payloads of the receiver's two methods.
-std::string packed_event(const store::Event& event, std::string_view source_id);
+std::string packed_event(const store::Event& event, std::string_view source_id,
+                         wire::EntityTag source);
 std::string packed_notice(std::string_view kind, std::string_view source_id,
                           std::uint64_t revision);
 

@@ -24,7 +24,7 @@ Status Followers::on_ask(DurableShard& shard, const wire::Message& ask) {
     return checked;
   const auto watch = wire::parse_watch_request(ask.payload);
   if (!watch || !watch->reads_events()) return {Errc::no_such_method, std::string(ask.method)};
-  const Result<wire::EventsRequest> request = wire::parse_events_request(*watch);
+  const Result<wire::EventsRequest> request = wire::parse_events_request(*watch, ask.id);
   if (!request) return request.error();
   if (dynamic_cast<JournalReader*>(link_.database(shard.database).get()) == nullptr)
     return {Errc::config_mismatch, "a custom store cannot be followed; read it with Store::events"};
@@ -206,9 +206,9 @@ void Followers::on_slice(const Read& read, JournalSlice slice) {
     reader.stage = is_current ? Reader::Stage::waiting : Reader::Stage::due;
     return queue_due(*entity);
   }
-  if (page && request.waits) return answer(reader, wire::packed(*page));
+  if (page && request.waits) return answer(reader, wire::packed(*page, request.entity));
   const Result<std::string> outcome =
-      page ? Result<std::string>(wire::packed(*page)) : page.error();
+      page ? Result<std::string>(wire::packed(*page, request.entity)) : page.error();
   Send send = [this, held = read.reader, outcome](bool leased) {
     if (may_go_on(*held)) answer(*held, leased ? outcome : wire::packed_repeat(held->request));
   };

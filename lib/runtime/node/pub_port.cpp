@@ -32,9 +32,10 @@ void PubPort::begin_run(const std::string& node, std::uint64_t incarnation) {
 void PubPort::publish(const std::string& type, std::string_view id,
                       std::span<const store::Event> events) {
   const std::string topic = type + "/" + std::string(id) + "/";
+  const auto entity = wire::EntityTag::of(type, id);
   const std::lock_guard lock(mutex_);
   for (const store::Event& event : events)
-    socket_.send(topic, wire::EventPosition::of(event).text(), event.data);
+    socket_.send(topic, wire::EventPosition::of(event).text(entity), event.data);
   counts_.at(type) += events.size();
   sent_ += events.size();
 }

@@ -264,6 +264,7 @@ void Flow::send(const LanePtr& lane, Plan plan) {
   const std::string source = lane->record.id;
   const std::string receiver = subscription_.receiver_of(source);
   const std::string name = cursor_name(subscription_.source, source);
+  const auto tag = wire::EntityTag::of(subscription_.source, source);
   const store::Timeline timeline = lane->record.shard.timeline;
   const std::uint32_t deaths = mark_of(*lane).failure.value_or(Failure()).deaths.count;
   const milliseconds timeout = lane->backoff.timeout(kDefaultAskTimeout);
@@ -284,7 +285,7 @@ void Flow::send(const LanePtr& lane, Plan plan) {
     std::string payload;
     if (!sent.events.empty()) {
       method = subscription_.spec.method;
-      payload = packed_event(sent.events[i], source);
+      payload = packed_event(sent.events[i], source, tag);
     } else if (!sent.notice.empty() && !subscription_.spec.on_notice.empty()) {
       method = subscription_.spec.on_notice;
       payload = packed_notice(sent.notice, source, sent.to.at.revision);

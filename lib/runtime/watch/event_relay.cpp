@@ -19,7 +19,7 @@ void EventRelay::add(const wire::Message& ask, const wire::WatchRequest& watch,
                      const Waiter& waiter) {
   // It bounds how long a lost ask or answer goes unnoticed.
   constexpr std::uint32_t kLongestMs = 10'000;
-  const Result<wire::EventsRequest> request = wire::parse_events_request(watch);
+  const Result<wire::EventsRequest> request = wire::parse_events_request(watch, ask.id);
   if (!request) return callers_.answer(waiter, ReplyView::of(request.error()));
   const std::uint32_t timeout_ms = std::clamp(ask.time_left_ms, 1U, kLongestMs);
   const bool shares = request->waits && timeout_ms == kLongestMs;

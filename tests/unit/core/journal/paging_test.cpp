@@ -5,9 +5,12 @@
 namespace shardbus::core {
 namespace {
 
+constexpr wire::EntityTag kEntity{7};
+
 // An entity that has kept its events from 3 on. It has committed 6, and the store also shows 7.
 std::string events_read(const char* position, bool backwards, std::uint64_t first_kept = 3) {
-  const wire::EventsRequest request{wire::EventPosition::parse(position).value(), 3, backwards};
+  const wire::EventsRequest request{wire::EventPosition::parse(position, kEntity).value(), 3,
+                                    backwards};
   const JournalRange range = range_for(request, 6);
   JournalSlice slice{7, true};
   for (std::uint64_t step = 0; step <= 7 && slice.events.size() < range.limit; ++step) {
@@ -19,25 +22,25 @@ std::string events_read(const char* position, bool backwards, std::uint64_t firs
   if (!page) return std::string(error_info(page.error().code()).name);
   std::string text;
   for (const store::Event& event : page->events) text += std::to_string(event.revision);
-  return text + " to " + page->next.text();
+  return text + " to " + page->next.text(kEntity);
 }
 
 TEST(EventPages, ContinueEachPositionOrSayWhyNot) {
   const std::vector<std::array<const char*, 3>> forwards_and_backwards{
       {"0", "history_expired", " to 0"},
-      {"2", "345 to 5-2-99", "history_expired"},
-      {"5", "6 to 6-2-99", "43 to 3-2-99"},
-      {"6", " to 6", "543 to 3-2-99"},
-      {"7", "history_changed", "654 to 4-2-99"},
+      {"2", "345 to 5-2-99-7", "history_expired"},
+      {"5", "6 to 6-2-99-7", "43 to 3-2-99-7"},
+      {"6", " to 6", "543 to 3-2-99-7"},
+      {"7", "history_changed", "654 to 4-2-99-7"},
       {"8", "history_changed", "history_changed"},
-      {"oldest", "345 to 5-2-99", " to 0"},
-      {"now", " to 6-2-99", "654 to 4-2-99"},
-      {"2-2-99", "history_expired", "history_expired"},
-      {"3-2-99", "456 to 6-2-99", "history_expired"},
-      {"6-2-99", " to 6-2-99", "543 to 3-2-99"},
-      {"7-2-99", "history_changed", "history_changed"},
-      {"4-1-99", "history_changed", "history_changed"},
-      {"4-2-98", "history_changed", "history_changed"}};
+      {"oldest", "345 to 5-2-99-7", " to 0"},
+      {"now", " to 6-2-99-7", "654 to 4-2-99-7"},
+      {"2-2-99-7", "history_expired", "history_expired"},
+      {"3-2-99-7", "456 to 6-2-99-7", "history_expired"},
+      {"6-2-99-7", " to 6-2-99-7", "543 to 3-2-99-7"},
+      {"7-2-99-7", "history_changed", "history_changed"},
+      {"4-1-99-7", "history_changed", "history_changed"},
+      {"4-2-98-7", "history_changed", "history_changed"}};
   for (const auto& [position, forwards, backwards] : forwards_and_backwards) {
     EXPECT_EQ(events_read(position, false), forwards) << position;
     EXPECT_EQ(events_read(position, true), backwards) << position;
@@ -51,9 +54,10 @@ TEST(EventPages, AHistoryThatIsTrimmedWholeIsNotAnEmptyOne) {
 }
 
 TEST(EventPages, APositionHasOneOfFourForms) {
-  for (const char* const text : {"", "-1", "+1", " 1", "1.0", "1-2", "1-2-", "1-2-3-4", "0-1-1",
-                                 "Now", "9007199254740992", "99999999999999999999"})
-    EXPECT_FALSE(wire::EventPosition::parse(text)) << text;
+  for (const char* const text :
+       {"", "-1", "+1", " 1", "1.0", "1-2", "1-2-", "1-2-3-", "1-2-3-4", "1-2-3-7-7", "0-1-1-7",
+        "Now", "9007199254740992", "99999999999999999999"})
+    EXPECT_FALSE(wire::EventPosition::parse(text, kEntity)) << text;
 }
 
 }  // namespace
