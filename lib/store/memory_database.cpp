@@ -259,7 +259,7 @@ std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
     const auto& all = type_of(query.type).entities;
     for (auto at = all.lower_bound(query.from_id); at != all.end() && page.size() < query.limit;
          ++at) {
-      if (at->second.revision > 0) page.push_back({0, at->first, {}});
+      if (at->second.revision > 0) page.push_back({0, at->first, {}, {}});
     }
     return page;
   }
@@ -267,9 +267,15 @@ std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
     const MemoryEntity& entity = entity_of(query.type, id);
     for (const auto& [name, placed] : entity.reminders) {
       const Reminder& row = placed.row;
-      if (row.due_ms <= query.to_due &&
-          std::tie(row.due_ms, id) >= std::tie(query.from_due, query.from_id))
-        page.push_back({row.due_ms, id, row.payload, query.with_revisions ? entity.revision : 0});
+      if (query.from_name) {
+        if (row.due_ms == query.from_due &&
+            std::tie(id, name) >= std::tie(query.from_id, *query.from_name))
+          page.push_back({row.due_ms, id, name, row.payload});
+      } else if (row.due_ms <= query.to_due &&
+                 std::tie(row.due_ms, id) >= std::tie(query.from_due, query.from_id)) {
+        page.push_back(
+            {row.due_ms, id, {}, row.payload, query.with_revisions ? entity.revision : 0});
+      }
     }
   }
   std::ranges::sort(page);

@@ -106,7 +106,8 @@ ScanPage read_scan(const Scan& range, Rows rows) {
 template <class Rows>
 std::vector<BacklogRow> read_backlog_rows(Rows rows) {
   std::vector<BacklogRow> page;
-  while (rows.next()) page.push_back({rows.i64(0), rows.bytes(1), rows.bytes(2), rows.u64(3)});
+  while (rows.next())
+    page.push_back({rows.i64(0), rows.bytes(1), rows.bytes(2), rows.bytes(3), rows.u64(4)});
   return page;
 }
 

@@ -2,10 +2,10 @@
 
 import pytest
 import shardbus
-from archives import archive, await_kept, await_row, operate
+from archives import archive, await_kept, await_row, kept, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
-from rooms import TIMEOUT, Room, post
+from rooms import TIMEOUT, Brief, Room, post, revisions
 from waiting import wait_until
 
 
@@ -16,9 +16,16 @@ class Split:
         self.postgres, self.file = postgres, archive_file
         self.urls = {"first": first, "second": postgres.new_database()}
         (self.node,) = cluster.start("a")
-        cluster.worker(self.node, [Room, archive("copy", "room", on_notice="note")])
-        await_row(self.node, "copy", state="running")
+        self.host(Room, Brief)
+        self.subscribe("copy", "room", on_notice="note")
         self.order("add", "second", self.urls["second"].replace(f":{postgres.password}", ""))
+
+    def host(self, *classes):
+        self.node.cluster.worker(self.node, list(classes))
+
+    def subscribe(self, name, source, **options):
+        self.host(archive(name, source, **options))
+        operate(self.node, "wait", name, source)
 
     def order(self, *words):
         wait_until(lambda: self.node.ctl("store", *words, "--store", self.urls["first"])
@@ -84,3 +91,49 @@ def test_a_replay_works_although_the_list_has_forgotten_the_last_one(split):
     wait_until(lambda: node.ctl("subscriptions", "replay", "copy", "room", "--yes").returncode == 0,
                "the list is back", TIMEOUT)
     await_kept(node, "copy", "a", [1, "(replayed 0)", 1, "(replayed 0)", 1])
+
+
+def test_a_source_that_a_restore_has_removed_is_noticed(split):
+    node = split.node
+    split.subscribe("total", "room", to="all", on_notice="note")
+    split.subscribe("strict", "room")
+    split.move("room")
+    post(node.client.entity("room", "old"), 1)
+    await_kept(node, "total", "all", [1])
+    split.back_up()
+    post(node.client.entity("room", "new"), 2)
+    for name in ("copy", "total", "strict"):
+        operate(node, "wait", name, "room")
+    split.restore("second")
+    await_kept(node, "copy", "new", [2, "(changed 0)"])
+    await_kept(node, "total", "all", [1, 2, "(changed 0)"])
+    (failure,) = await_row(node, "strict", parked=1)["failures"]
+    assert failure["id"] == "new" and failure["error"].startswith("history_changed")
+    operate(node, "skip", "strict", "room", "new", failure["revision"])
+    operate(node, "wait", "strict", "room")
+    operate(node, "recheck", "copy", "room")
+    operate(node, "wait", "copy", "room")
+    post_once(node.client.entity("room", "new"), 3)
+    await_kept(node, "copy", "new", [2, "(changed 0)", 3])
+    await_kept(node, "strict", "new", [2, 3])
+    assert kept(node, "copy", "old") == ["1"]
+
+
+@pytest.mark.parametrize("after", ["now", "oldest"])
+def test_a_receiver_that_goes_back_to_before_its_first_event_is_told_what_it_lacks(split, after):
+    node = split.node
+    trimmed, whole = (node.client.entity("brief", name) for name in ("trimmed", "whole"))
+    for room in (trimmed, whole):
+        post(room, 1, 2)
+    split.subscribe("late", "brief", after=after, on_notice="note")
+    assert kept(node, "late", "trimmed") == []
+    split.move("late")
+    split.back_up()
+    post(trimmed, 3, 4, 5, 6)
+    post(whole, 3)
+    await_kept(node, "late", "trimmed", [3, 4, 5, 6])
+    await_kept(node, "late", "whole", [3])
+    wait_until(lambda: revisions(trimmed, after="oldest") == [6], "the events are trimmed")
+    split.restore("second")
+    await_kept(node, "late", "trimmed", ["(expired 5)", 6])
+    await_kept(node, "late", "whole", [3])

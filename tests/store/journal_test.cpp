@@ -172,9 +172,29 @@ TEST_P(Journals, ABacklogHasRevisionsOnlyOnRequest) {
   write.reminders.push_back({.name = "mark", .due_ms = kPositionRowsFrom, .payload = "p"});
   ASSERT_EQ(node.write(fence, write), Outcome::committed);
   BacklogQuery query{node.type, kPositionRowsFrom, "", kPositionRowsFrom};
-  EXPECT_EQ(read(query), (std::vector<BacklogRow>{{kPositionRowsFrom, "a", "p", 1}}));
+  EXPECT_EQ(read(query), (std::vector<BacklogRow>{{kPositionRowsFrom, "a", "", "p", 1}}));
   query.with_revisions = false;
-  EXPECT_EQ(read(query), (std::vector<BacklogRow>{{kPositionRowsFrom, "a", "p", 0}}));
+  EXPECT_EQ(read(query), (std::vector<BacklogRow>{{kPositionRowsFrom, "a", "", "p", 0}}));
+}
+
+TEST_P(Journals, PagesByNameContinueWithinAnEntity) {
+  std::vector<BacklogRow> expected, found;
+  for (const char* const id : {"a", "b"}) {
+    EntityWrite write = append(id, 1, "event");
+    write.reminders.push_back({.name = "mark", .due_ms = kPositionRowsFrom + 1});
+    for (const char* const name : {"x", "y", "\xff"}) {
+      write.reminders.push_back({.name = name, .due_ms = kPositionRowsFrom, .payload = "p"});
+      expected.push_back({kPositionRowsFrom, id, name, "p"});
+    }
+    ASSERT_EQ(node.write(fence, write), Outcome::committed);
+  }
+  BacklogQuery query{.type = node.type, .from_due = kPositionRowsFrom, .limit = 2, .from_name = ""};
+  for (bool more = true; more;) {
+    const std::vector<BacklogRow> page = read(query);
+    found.insert(found.end(), page.begin(), page.end());
+    more = query.continue_after(page);
+  }
+  EXPECT_EQ(found, expected);
 }
 
 }  // namespace

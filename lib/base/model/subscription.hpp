@@ -38,6 +38,7 @@ struct BacklogRow {
 
   std::int64_t due_ms = 0;
   std::string id;
+  std::string name;  // empty unless the query has `from_name`
   std::string payload;
   std::uint64_t revision = 0;  // of the entity
 };
@@ -48,7 +49,8 @@ struct BacklogQuery {
   bool continue_after(const std::vector<BacklogRow>& page) {
     if (page.size() < limit) return false;
     from_due = page.back().due_ms;
-    from_id = page.back().id + '\0';
+    from_id = page.back().id;
+    (from_name ? from_name.emplace(page.back().name) : from_id) += '\0';
     return true;
   }
 
@@ -59,6 +61,9 @@ struct BacklogQuery {
   std::uint32_t limit = 1000;
   bool every_entity = false;   // instead, only the ids of all that were ever written, erased or not
   bool with_revisions = true;  // otherwise they are 0, which spares a lookup for each row
+  // Instead, the rows that are due at `from_due`, without revisions. It is for entities that have
+  // many such rows, and is the lowest name wanted of `from_id`.
+  std::optional<std::string> from_name{};
 };
 
 // A second base of each built-in Store. Threads and callbacks are as for that.

@@ -119,27 +119,40 @@ class Planner {
     return {};
   }
 
+  [[nodiscard]] bool is_new_receiver() const { return cursor_ == Cursor(); }
+  [[nodiscard]] bool has_lost_cursor() const { return is_new_receiver() && source_.origin; }
+
   // Whatever was written under the mark counts as new, even if the clock has not moved.
   Plan begin() {
-    if (spec_.after == After::now && !progress_.search)
+    if (has_lost_cursor() && reached_ != *source_.origin) {
+      progress_.search = {.highest = *source_.origin, .done = true};
+      return {};
+    }
+    if (spec_.after == After::now && !progress_.search && !has_lost_cursor())
       return start_search(source_.subscription.since_ms, source_.mark.intact);
     // A receiver that was not told of a replay still has the events that were trimmed since.
     const bool repeats = cursor_.generation > 0 && spec_.on_notice.empty();
-    const bool wants_all = (spec_.after == After::zero && !repeats) || source_.mark.overflowed;
+    const bool wants_all =
+        (spec_.after == After::zero && !repeats) || source_.mark.overflowed || has_lost_cursor();
     if (last_missing() > reached_ && wants_all && may_be_trimmed()) return expire();
     reached_ = last_missing();
+    const bool has_events = !events_.empty();
     Plan plan = continue_at_next();
-    plan.needs_lease_check = plan.needs_lease_check || reached_ > 0 || progress_.search;
+    if (has_events && is_new_receiver() && !source_.origin && spec_.after != After::zero &&
+        plan.kind != Plan::Kind::read)
+      plan.origin = reached_;
+    plan.needs_lease_check =
+        plan.needs_lease_check || reached_ > 0 || progress_.search || plan.origin;
     return plan;
   }
 
   [[nodiscard]] Plan expire() const {
-    return jump(
-        in_hole(last_missing()), "expired",
-        {Errc::history_expired,
-         "the revisions " + std::to_string(reached_ + 1) + " to " + std::to_string(last_missing()) +
-             " were trimmed or erased; skip them, " +
-             (cursor_.has_begun() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
+    const bool may_begin_later = !cursor_.has_begun() && !has_lost_cursor();
+    return jump(in_hole(last_missing()), "expired",
+                {Errc::history_expired,
+                 "the revisions " + std::to_string(reached_ + 1) + " to " +
+                     std::to_string(last_missing()) + " were trimmed or erased; skip them, " +
+                     (may_begin_later ? "subscribe after `oldest`, " : "") + "or handle notices"});
   }
 
   // Without notices, a replay passes over what is trimmed. So a loss has to be accepted before it.

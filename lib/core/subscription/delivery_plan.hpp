@@ -37,7 +37,8 @@ struct Progress {
 struct Source {
   const Subscription& subscription;
   const Mark& mark;
-  std::uint64_t committed = 0;  // its revision when the read began
+  std::uint64_t committed = 0;            // its revision when the read began
+  std::optional<std::uint64_t> origin{};  // see Origin
 };
 
 struct Plan {
@@ -61,6 +62,7 @@ struct Plan {
   std::vector<store::Event> events{};
   std::string_view notice{};
   Status error{};
+  std::optional<std::uint64_t> origin{};  // to be committed before the check of the lease ends
 };
 
 // What to read next, without its entity.

@@ -164,6 +164,29 @@ bool Mark::note_trim(std::uint64_t wanted, std::uint64_t allowed) {
   return before != std::tuple(trim_to, intact, trimmed, overflowed);
 }
 
+std::string Origin::name_for(std::string_view receiver_type, std::string_view receiver_id) {
+  return std::string("\xff=").append(receiver_type).append("\xff").append(receiver_id);
+}
+
+std::optional<Origin> Origin::decode(const store::Reminder& row) {
+  Origin origin{row.name};
+  wire::Cursor in(row.payload);
+  wire::read_array(in, 2, [&] {
+    if (in.uint() != kRowFormat) return in.fail();
+    origin.revision = in.uint();
+  });
+  return in.ok() ? std::optional(std::move(origin)) : std::nullopt;
+}
+
+store::Reminder Origin::row() const {
+  store::Reminder stored{name, kPositionRowsFrom + 1, 0, "$origin"};
+  wire::Writer out(stored.payload);
+  out.array(2);
+  out.uint(kRowFormat);
+  out.uint(revision);
+  return stored;
+}
+
 std::string cursor_name(std::string_view source, std::string_view id) {
   return std::string("\xff<").append(source).append("\xff").append(id);
 }
@@ -176,7 +199,7 @@ std::optional<Delivery> Delivery::decode(std::string_view raw) {
   Delivery delivery;
   wire::Cursor in(raw);
   wire::read_array(in, 4, [&] {
-    delivery = {static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::trim))),
+    delivery = {static_cast<Kind>(in.uint(static_cast<std::uint64_t>(Kind::mark_if_missing))),
                 in.bytes(raw.size()), read_cursor(in), read_cursor(in)};
   });
   return in.ok() ? std::optional(delivery) : std::nullopt;

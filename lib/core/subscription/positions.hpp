@@ -69,6 +69,21 @@ struct Mark {
   std::uint64_t erased = 0;  // of the last erase or purge under this mark, or just before it
 };
 
+// Unless a subscription wants every event, its source stores after which revision a receiver began.
+// If the receiver's database loses the cursor, that tells a loss from what was never wanted.
+struct Origin {
+  static std::string name_for(std::string_view receiver_type, std::string_view receiver_id);
+  static std::optional<Origin> decode(const store::Reminder& row);
+  [[nodiscard]] store::Reminder row() const;
+  friend bool operator==(const Origin&, const Origin&) = default;
+
+  std::string name;
+  std::uint64_t revision = 0;
+};
+inline bool is_origin_row(const store::Reminder& row) {
+  return row.due_ms == kPositionRowsFrom + 1;
+}
+
 // The name of a receiver's row for one source.
 std::string cursor_name(std::string_view source, std::string_view id);
 store::Reminder cursor_row(const std::string& name, const Cursor& cursor);
@@ -87,7 +102,8 @@ struct Delivery {
     mark,  // to a source, as are the rest
     retry,
     skip,
-    trim,  // its answer is not empty if there is more to do
+    trim,             // its answer is not empty if there is more to do
+    mark_if_missing,  // which a source is whose first commit the database has lost
   };
 
   static std::optional<Delivery> decode(std::string_view raw);

@@ -231,8 +231,10 @@ void Flow::read(std::uint32_t database) {
 void Flow::on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice slice) {
   DurableShard& shard = lane->record.shard;
   if (shard.epoch != lane->epoch) return queue(lane);
-  Plan plan =
-      plan_delivery({subscription_, mark_of(*lane), committed}, lane->progress, std::move(slice));
+  const Source source{subscription_, mark_of(*lane), committed,
+                      Marks::origin(lane->record, subscription_)};
+  Plan plan = plan_delivery(source, lane->progress, std::move(slice));
+  if (plan.origin) marks_.set_origin(lane->record, subscription_, *plan.origin);
   if (!plan.needs_lease_check) return act(lane, committed, std::move(plan));
   std::size_t bytes = 0;
   for (const store::Event& event : plan.events) bytes += sizeof event + event.data.size();

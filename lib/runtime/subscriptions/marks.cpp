@@ -3,6 +3,13 @@
 #include "wire/text.hpp"
 
 namespace shardbus::subscription {
+namespace {
+
+std::string origin_name(const Record& record, const Subscription& subscription) {
+  return Origin::name_for(subscription.receiver, subscription.receiver_of(record.id));
+}
+
+}  // namespace
 
 // Once a sweep is over, a source without a mark has delivered everything.
 void Marks::ensure(Record& record, const Subscription& subscription) {
@@ -23,6 +30,19 @@ void Marks::doubt(Record& record, const Subscription& subscription) {
   mark.acknowledged = 0;
   lane.reset();
   put_row(parts_.table, record, mark.row());
+}
+
+std::optional<std::uint64_t> Marks::origin(Record& record, const Subscription& subscription) {
+  const std::vector<Origin>& origins = EntityPositions::of(record).origins;
+  if (origins.empty()) return std::nullopt;
+  const auto found = std::ranges::find(origins, origin_name(record, subscription), &Origin::name);
+  return found == origins.end() ? std::nullopt : std::optional(found->revision);
+}
+
+void Marks::set_origin(Record& record, const Subscription& subscription, std::uint64_t revision) {
+  std::vector<Origin>& origins = EntityPositions::of(record).origins;
+  origins.push_back({origin_name(record, subscription), revision});
+  put_row(parts_.table, record, origins.back().row());
 }
 
 Status Marks::unpark(Record& record, const Delivery& command) {

@@ -14,6 +14,9 @@ class Marks {
   void ensure(Record& record, const Subscription& subscription);
   // Has the source ask its receiver what it lacks.
   void doubt(Record& record, const Subscription& subscription);
+  // See Origin.
+  static std::optional<std::uint64_t> origin(Record& record, const Subscription& subscription);
+  void set_origin(Record& record, const Subscription& subscription, std::uint64_t revision);
   // An operator's retry or skip. Errors: invalid_argument.
   Status unpark(Record& record, const Delivery& command);
   // These two also trim what no mark needs any more. A mark stays while much of that is left.

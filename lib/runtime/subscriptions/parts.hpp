@@ -59,6 +59,7 @@ class EntityPositions final : public runtime::RecordPositions {
   [[nodiscard]] bool is_sending() const override;
 
   std::vector<Marked> marks;
+  std::vector<Origin> origins;
   std::map<std::string, Received, std::less<>> cursors;  // by cursor_name
 };
 

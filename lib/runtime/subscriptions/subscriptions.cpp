@@ -154,6 +154,11 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       if (cursor) positions.cursors[row.name] = {*cursor};
       return cursor.has_value();
     }
+    if (is_origin_row(row)) {
+      const std::optional<Origin> origin = Origin::decode(row);
+      if (origin) positions.origins.push_back(*origin);
+      return origin.has_value();
+    }
     const std::optional<Mark> mark = Mark::decode(row.due_ms, row.payload);
     if (mark) positions.marks.push_back({*mark});
     return mark.has_value();
@@ -179,7 +184,9 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       if (!marks_.resume_trimming(record, delivery->name)) return OwnedReply{};
       return OwnedReply{Errc::ok, std::string(pack(true))};
     }
-    if (delivery->kind != Delivery::Kind::mark) {
+    if (delivery->kind == Delivery::Kind::mark_if_missing && record.committed_revision > 0)
+      return OwnedReply{};
+    if (delivery->kind == Delivery::Kind::retry || delivery->kind == Delivery::Kind::skip) {
       const Status outcome = marks_.unpark(record, *delivery);
       return OwnedReply{outcome.code(), outcome.text()};
     }

@@ -4,6 +4,12 @@
 
 namespace shardbus::subscription {
 
+Sweep::Sweep(const Parts& parts, RegistryKeeper& keeper, Subscription subscription)
+    : parts_(parts), keeper_(keeper), subscription_(std::move(subscription)) {
+  if (unlisted_ == "")
+    cursors_ = {.type = subscription_.receiver, .from_due = kPositionRowsFrom, .from_name = ""};
+}
+
 void Sweep::confirm_shards(const Parts& parts, const std::string& source, const ReplyAddress& to) {
   const std::vector<DurableShard*> shards = parts.source_shards(source);
   runtime::Calls& calls = parts.entities.calls;
@@ -29,7 +35,12 @@ void Sweep::step() {
   if (next_deadline() > parts_.context.now) return;
   if (!all_confirmed_) return ask_owners();
   if ((!unlisted_ && failed_.empty()) || saved_ + kSaveEvery <= parts_.context.now) return save();
-  if (unlisted_ && failed_.size() < kFailedMax) return read_page();
+  if (cursors_ && failed_.size() < kFailedMax) return read_page(*cursors_, &Sweep::on_cursors);
+  // An erased source may still owe its notice.
+  if (unlisted_ && failed_.size() < kFailedMax) {
+    return read_page({.type = subscription_.source, .from_id = *unlisted_, .every_entity = true},
+                     &Sweep::on_sources);
+  }
   back_off();
   for (const std::string& id : std::exchange(failed_, {})) mark(id);
 }
@@ -78,41 +89,53 @@ void Sweep::note_shards(std::string_view answer) {
   all_confirmed_ = all_confirmed_ || shards.size() == type.shard_count + type.map().cuts.size();
 }
 
-// An erased source may still owe its notice.
-void Sweep::read_page() {
+void Sweep::read_page(BacklogQuery query, void (Sweep::*take)(BacklogQuery, const Page&)) {
   constexpr std::size_t kPage = 500;
   ++open_;
-  const BacklogQuery query{.type = subscription_.source,
-                           .from_id = unlisted_.value(),
-                           .limit = static_cast<std::uint32_t>(std::min(kPage, parts_.window())),
-                           .every_entity = true};
-  auto read = [this, alive = weak_from_this(),
-               next = query](const Result<std::vector<BacklogRow>>& page) mutable {
+  query.limit = static_cast<std::uint32_t>(std::min(kPage, parts_.window()));
+  auto read = [this, alive = weak_from_this(), query, take](const Result<Page>& page) {
     if (alive.expired()) return;
     --open_;
     if (!page) return back_off();
     setbacks_ = 0;
-    unlisted_ = next.continue_after(*page) ? std::optional(next.from_id) : std::nullopt;
-    for (const BacklogRow& row : *page) mark(row.id);
+    (this->*take)(query, *page);
   };
   dynamic_cast<BacklogReader&>(parts_.link.store())
       .read_backlog(query, parts_.link.completions()->into_pass(std::move(read)));
 }
 
-void Sweep::mark(const std::string& id) {
+void Sweep::on_cursors(BacklogQuery query, const Page& page) {
+  cursors_ = query.continue_after(page) ? std::optional(std::move(query)) : std::nullopt;
+  const std::string prefix = cursor_name(subscription_.source, "");
+  for (const BacklogRow& row : page) {
+    if (!row.name.starts_with(prefix)) continue;
+    const std::string id = row.name.substr(prefix.size());
+    const Cursor cursor = Cursor::decode(row.payload).value_or(Cursor());
+    if (cursor.at.revision > 0 && subscription_.receiver_of(id) == row.id)
+      mark(id, Delivery::Kind::mark_if_missing);
+  }
+}
+
+void Sweep::on_sources(BacklogQuery query, const Page& page) {
+  unlisted_ = query.continue_after(page) ? std::optional(query.from_id) : std::nullopt;
+  for (const BacklogRow& row : page) mark(row.id);
+}
+
+void Sweep::mark(const std::string& id, Delivery::Kind kind) {
   constexpr std::uint32_t kQuietSetbacks = 8;
   ++open_;
-  auto answered = [this, alive = weak_from_this(), id](const ReplyView& reply) {
+  auto answered = [this, alive = weak_from_this(), id, kind](const ReplyView& reply) {
     if (alive.expired()) return;
     --open_;
     if (reply.ok()) return;
     failed_.insert(id);
+    cursor_failed_ = cursor_failed_ || kind == Delivery::Kind::mark_if_missing;
     if (failed_.size() > 1 || setbacks_ < kQuietSetbacks) return;
     parts_.context.listener->log(
         LogLevel::warn, "subscription.stalled",
         subscription_.label() + " id=" + id + " error=" + reply.status().message());
   };
-  const Delivery command{Delivery::Kind::mark, subscription_.receiver};
+  const Delivery command{kind, subscription_.receiver};
   parts_.ask({subscription_.source, id, kControlMethod, {}, command.headers()}, kDefaultAskTimeout,
              std::move(answered));
 }
@@ -121,8 +144,10 @@ void Sweep::save() {
   saved_ = parts_.context.now;
   ++open_;
   const auto self = shared_from_this();
-  auto note = [self, left = failed_.empty() ? unlisted_ : *failed_.begin()](
-                  Registry& registry, std::int64_t /*now_ms*/) {
+  cursor_failed_ = cursor_failed_ && !failed_.empty();
+  std::optional<std::string> left = failed_.empty() ? unlisted_ : *failed_.begin();
+  if (cursor_failed_) left = "";
+  auto note = [self, left](Registry& registry, std::int64_t /*now_ms*/) {
     const Subscription& own = self->subscription_;
     Subscription* const stored = registry.find_live(own.receiver, own.source);
     if (stored != nullptr && stored->sweep_from && self->is_for(*stored)) stored->sweep_from = left;

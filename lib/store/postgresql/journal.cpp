@@ -83,7 +83,7 @@ void put_in_order(std::vector<Event>& events, bool backwards) {
 
 // A move leaves a copy of its rows behind. The inner limit spares any plan a sort of all marks.
 constexpr const char* kBacklogSql = R"(
-  SELECT due_ms, id, payload, CASE WHEN $6::bigint = 0 THEN 0 ELSE greatest(
+  SELECT due_ms, id, '', payload, CASE WHEN $6::bigint = 0 THEN 0 ELSE greatest(
       (SELECT revision FROM shardbus.entities WHERE (type, id) = ($1::bigint, r.id)),
       (SELECT revision FROM shardbus.events WHERE (type, id) = ($1, r.id)
        ORDER BY revision DESC LIMIT 1)) END
@@ -97,6 +97,12 @@ constexpr const char* kBacklogSql = R"(
     WHERE due_ms <= coalesce((SELECT due_ms FROM here ORDER BY 1 OFFSET $5::bigint LIMIT 1), $4)
     ORDER BY due_ms, id LIMIT $5) r
   ORDER BY due_ms, id)";
+
+constexpr const char* kBacklogByNameSql = R"(
+  SELECT due_ms, id, name, payload, 0::bigint FROM shardbus.reminders
+  WHERE type = $1::bigint AND (id, name) >= ($2::bytea, $3::bytea) AND due_ms = $4::bigint
+    AND shard % 65536 NOT IN (SELECT root FROM shardbus.away WHERE type = $1)
+  ORDER BY id, name LIMIT $5::bigint)";
 
 }  // namespace
 
@@ -155,9 +161,14 @@ std::int64_t read_commit_time(Connection& db, const Commit& commit,
 
 std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                           const BacklogQuery& query) {
+  if (query.from_name) {
+    return read_backlog_rows(db.query_with_new_plan(
+        kBacklogByNameSql, {type, query.from_id, *query.from_name, query.from_due, query.limit}));
+  }
   if (query.every_entity) {
-    return read_backlog_rows(db.query("SELECT 0, o_id, '', 0 FROM shardbus.scan_ids($1, $2, $3)",
-                                      {type, query.from_id, query.limit}));
+    return read_backlog_rows(
+        db.query("SELECT 0, o_id, '', '', 0 FROM shardbus.scan_ids($1, $2, $3)",
+                 {type, query.from_id, query.limit}));
   }
   return read_backlog_rows(
       db.query_with_new_plan(kBacklogSql, {type, query.from_due, query.from_id, query.to_due,

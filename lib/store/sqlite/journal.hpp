@@ -33,14 +33,22 @@ inline JournalSlice read_journal_slice(Connection& db, std::int64_t type,
 inline std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                                  const BacklogQuery& query) {
   static constexpr const char* kSql = R"(
-    SELECT due_ms, id, payload,
+    SELECT due_ms, id, NULL, payload,
       CASE WHEN ?6 THEN (SELECT revision FROM entities WHERE type = ?1 AND id = r.id) ELSE 0 END
     FROM reminders r INDEXED BY reminders_by_time
     WHERE type = ?1 AND due_ms BETWEEN ?2 AND ?4 AND (due_ms > ?2 OR id >= ?3)
     ORDER BY due_ms, id LIMIT ?5)";
+  // The plus keeps the index by time out of it, which would need a sort of all rows for each page.
+  static constexpr const char* kByNameSql = R"(
+    SELECT due_ms, id, name, payload, 0 FROM reminders
+    WHERE type = ? AND (id, name) >= (?, ?) AND +due_ms = ? ORDER BY id, name LIMIT ?)";
+  if (query.from_name) {
+    return read_backlog_rows(
+        db.query(kByNameSql, {type, query.from_id, *query.from_name, query.from_due, query.limit}));
+  }
   if (query.every_entity) {
     return read_backlog_rows(db.query(
-        "SELECT 0, id, NULL, 0 FROM entities WHERE type = ? AND id >= ? ORDER BY id LIMIT ?",
+        "SELECT 0, id, NULL, NULL, 0 FROM entities WHERE type = ? AND id >= ? ORDER BY id LIMIT ?",
         {type, query.from_id, query.limit}));
   }
   return read_backlog_rows(db.query(kSql, {type, query.from_due, query.from_id, query.to_due,

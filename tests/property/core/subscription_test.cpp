@@ -224,6 +224,24 @@ TEST(SubscriptionMark, ASnapshotThatItHasMissedMayHaveTrimmed) {
   EXPECT_EQ(plan_delivery({Subscription{}, mark, 8}, progress, {8, true}).notice, "expired");
 }
 
+TEST(SubscriptionOrigin, TellsALossFromWhatWasNeverWanted) {
+  const auto plan_for = [](std::optional<std::uint64_t> origin) {
+    const Subscription subscription{.spec = {.after = SubscriptionSpec::After::oldest}};
+    const Mark mark{.intact = 6, .trimmed = true};
+    Progress progress{.confirmed = true};
+    Plan plan;
+    while (plan.kind == Plan::Kind::read)
+      plan = plan_delivery({subscription, mark, 6, origin}, progress, {6, true, {{6, 1, "e"}}});
+    return plan;
+  };
+  const Plan first = plan_for(std::nullopt);
+  EXPECT_EQ(first.origin, 5);
+  EXPECT_TRUE(first.needs_lease_check);
+  EXPECT_EQ(plan_for(5).kind, Plan::Kind::events);
+  EXPECT_EQ(plan_for(2).error.code(), Errc::history_expired);
+  EXPECT_EQ(plan_for(2).revision, 3);
+}
+
 TEST(SubscriptionRegistry, OnlyAnEpochThatWasLeftOutCallsForASweep) {
   Subscription one;
   for (const std::uint64_t epoch : {7U, 7U, 8U, 7U, 9U}) one.note_epoch(epoch);

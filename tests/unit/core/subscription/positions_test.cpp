@@ -19,5 +19,14 @@ TEST(StoredMark, HasAFailureWithOrWithoutLostSessions) {
   expect_stored_as(head + "\x98" + failure + "\x93\x01\x03\x05\x08");
 }
 
+TEST(StoredOrigin, HasItsReceiverInItsName) {
+  const store::Reminder row{"\xff=r\xffid", kPositionRowsFrom + 1, 0, "$origin", "\x92\x01\x05"};
+  const Origin origin{Origin::name_for("r", "id"), 5};
+  EXPECT_TRUE(is_origin_row(row));
+  EXPECT_EQ(Origin::decode(row), origin);
+  EXPECT_EQ(origin.row().due_ms, row.due_ms);
+  EXPECT_EQ(origin.row().payload, row.payload);
+}
+
 }  // namespace
 }  // namespace shardbus::subscription::positions_test
