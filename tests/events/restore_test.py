@@ -113,7 +113,7 @@ def test_a_source_that_a_restore_has_removed_is_noticed(split):
     operate(node, "wait", "strict", "room")
     operate(node, "recheck", "copy", "room")
     operate(node, "wait", "copy", "room")
-    post_once(node.client.entity("room", "new"), 3)
+    post_once(node.client.entity("room", "new"), "3")
     await_kept(node, "copy", "new", [2, "(changed 0)", 3])
     await_kept(node, "strict", "new", [2, 3])
     assert kept(node, "copy", "old") == ["1"]

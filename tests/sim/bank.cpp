@@ -1,5 +1,6 @@
 #include "sim/bank.hpp"
 
+#include "core/subscription/positions.hpp"
 #include "sim/durable_worker.hpp"
 #include "sim/local_account.hpp"
 #include "wire/enqueue_codec.hpp"
@@ -11,6 +12,14 @@ namespace {
 
 bool is_of_bank(const store::Fence& fence) {
   return !fence.type.starts_with('$') && fence.type != kDiary && fence.type != kMirror;
+}
+
+// The cursors and origins of subscriptions stay for good.
+bool has_stored_work(const store::MemoryEntity& entity) {
+  return !entity.outbox.empty() || !std::ranges::all_of(entity.reminders, [](const auto& one) {
+    return subscription::is_cursor_row(one.second.row) ||
+           subscription::is_origin_row(one.second.row);
+  });
 }
 
 }  // namespace
@@ -384,8 +393,9 @@ std::string Bank::unfinished() const {
 
 std::string Bank::undrained_store() const {
   for (const auto& [name, type] : world_.database().data().types()) {
-    if (!type.scheduled.empty() && name != kMirror) {  // whose rows are its cursors
-      return *type.scheduled.begin() + " still has a stored outbox message or reminder";
+    for (const std::string& id : type.scheduled) {
+      if (has_stored_work(type.entities.at(id)))
+        return id + " still has a stored outbox message or reminder";
     }
     // An owner reads the ids once, so it misses those that the other side of a split adds later.
     // A failover may likewise bring back an id that was forgotten.
