@@ -149,8 +149,10 @@ void Turns::ran(Work& work, Turn& turn, TurnResult& result) {
       shard.kind.usage.refresh(cell.usage, context_.app_recent());
     }
     if (failed) parts_.activations.handler_failed(shard, cell, turn.method(), error);
-    if (!failed && (!work.state.must_stop() || result.outcome == TurnOutcome::refused))
-      EntityState::on_success(cell.life);
+    // A refusal stops the entity too, but must not undo the failure of a turn that overlapped it.
+    const bool is_harmless =
+        result.outcome == TurnOutcome::refused && work.state.restart_at() <= turn.since;
+    if (!failed && (!work.state.must_stop() || is_harmless)) EntityState::on_success(cell.life);
     measure(work, turn);
     end_sharers(turn);
     const std::string_view failure = error.empty() ? "the handler failed" : error;
