@@ -152,6 +152,15 @@ def test_the_command_follows_and_resumes(node):
         assert node.ctl("events", "room", "ctl", *words).returncode == 2
 
 
+def test_the_command_warns_of_a_gap_in_the_stored_events(node):
+    room = node.client.entity("brief", "listed")
+    post(room, 1, 2, 3, 4)
+    post(room, 5)
+    for after, warns in ((2, True), (4, False)):
+        done = node.ctl("events", "brief", "listed", "--after", str(after))
+        assert done.returncode == 0 and ("revisions 3 to 4 were trimmed" in done.stderr) == warns
+
+
 def test_a_cursor_reveals_that_an_older_database_was_put_back(tmp_path):
     def post_once(folder):
         with serving(f"sqlite:{tmp_path}/{folder}/db") as node:

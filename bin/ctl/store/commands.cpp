@@ -66,6 +66,13 @@ void show_state(const Globals& globals, const StoreArguments& given) {
     print_progress("there are more events: use `events TYPE ID --all`");
 }
 
+// Without a revision to continue from, the user has asked for whatever is stored.
+void warn_of_gap(std::uint64_t after, std::uint64_t first) {
+  if (after == 0 || first == after + 1) return;
+  print_progress("warning: the revisions " + std::to_string(after + 1) + " to " +
+                 std::to_string(first - 1) + " were trimmed or erased");
+}
+
 void show_events(const Globals& globals, const StoreArguments& given) {
   Json query = entity_key(given);
   StoreReader reader(globals, given.source);
@@ -83,6 +90,8 @@ void show_events(const Globals& globals, const StoreArguments& given) {
     for (Json& event : page) events.push_back(std::move(event));
   }
   if (events.empty()) reader.warn_if_unknown(given.type);
+  if (!events.empty())
+    warn_of_gap(paging.after, events.front().at("revision").get<std::uint64_t>());
   print_page(globals, given.source, "events", std::move(events), next);
 }
 

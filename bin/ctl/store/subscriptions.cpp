@@ -76,7 +76,7 @@ std::string render_parked(const Json& row, const Json& failure) {
   if (failure.value("skipped", false))
     return text + "  that event has been given up; the source goes on when delivery does\n";
   if (id.find('\0') != std::string::npos) return text;  // no argument can hold it
-  return text + "  fix the cause, or give that event up: shardbusctl subscriptions skip " +
+  return text + "  fix the cause, or give up what has failed: shardbusctl subscriptions skip " +
          (id.starts_with('-') ? "-- " : "") + shell_word(row.at("receiver").get<std::string>()) +
          " " + source + " " + revision + "\n";
 }
@@ -156,6 +156,7 @@ struct CatchUp {
             " waiting events and " + row.at("parked").dump() + " parked sources";
       remedy = row.at("state") == "paused" ? "resume it"
                                            : "see `shardbusctl subscriptions`, or raise --timeout";
+      if (runs && row.at("parked") != 0) remedy = "`shardbusctl subscriptions` says why they are";
       if (!runs && row.at("state") == "running") why = "the first shard of its source has no lease";
     }
     return std::nullopt;
