@@ -268,9 +268,9 @@ std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
     for (const auto& [name, placed] : entity.reminders) {
       const Reminder& row = placed.row;
       if (query.from_name) {
-        if (row.due_ms == query.from_due &&
-            std::tie(id, name) >= std::tie(query.from_id, *query.from_name))
-          page.push_back({row.due_ms, id, name, row.payload});
+        if (std::tie(id, name) >= std::tie(query.from_id, *query.from_name))
+          page.push_back(
+              {query.from_due, id, name, row.due_ms == query.from_due ? row.payload : ""});
       } else if (row.due_ms <= query.to_due &&
                  std::tie(row.due_ms, id) >= std::tie(query.from_due, query.from_id)) {
         page.push_back(

@@ -181,7 +181,8 @@ TEST_P(Journals, PagesByNameContinueWithinAnEntity) {
   std::vector<BacklogRow> expected, found;
   for (const char* const id : {"a", "b"}) {
     EntityWrite write = append(id, 1, "event");
-    write.reminders.push_back({.name = "mark", .due_ms = kPositionRowsFrom + 1});
+    write.reminders.push_back({.name = "mark", .due_ms = kPositionRowsFrom + 1, .payload = "p"});
+    expected.push_back({kPositionRowsFrom, id, "mark", ""});
     for (const char* const name : {"x", "y", "\xff"}) {
       write.reminders.push_back({.name = name, .due_ms = kPositionRowsFrom, .payload = "p"});
       expected.push_back({kPositionRowsFrom, id, name, "p"});

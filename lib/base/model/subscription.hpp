@@ -61,8 +61,8 @@ struct BacklogQuery {
   std::uint32_t limit = 1000;
   bool every_entity = false;   // instead, only the ids of all that were ever written, erased or not
   bool with_revisions = true;  // otherwise they are 0, which spares a lookup for each row
-  // Instead, the rows that are due at `from_due`, without revisions. It is for entities that have
-  // many such rows, and is the lowest name wanted of `from_id`.
+  // Instead, all rows by id and name, from this name of `from_id` on, even those that a move has
+  // left behind. Each is given the time `from_due`, and has its payload only if it is due then.
   std::optional<std::string> from_name{};
 };
 

@@ -98,11 +98,24 @@ constexpr const char* kBacklogSql = R"(
     ORDER BY due_ms, id LIMIT $5) r
   ORDER BY due_ms, id)";
 
-constexpr const char* kBacklogByNameSql = R"(
-  SELECT due_ms, id, name, payload, 0::bigint FROM shardbus.reminders
-  WHERE type = $1::bigint AND (id, name) >= ($2::bytea, $3::bytea) AND due_ms = $4::bigint
-    AND shard % 65536 NOT IN (SELECT root FROM shardbus.away WHERE type = $1)
-  ORDER BY id, name LIMIT $5::bigint)";
+// Without statistics, as after a restore, the planner would sort all remaining rows for each page.
+std::vector<BacklogRow> read_rows_by_name(Connection& db, std::int64_t type,
+                                          const BacklogQuery& query) {
+  constexpr const char* kSql = R"(
+    SELECT $4::bigint, id, name, CASE WHEN due_ms = $4::bigint THEN payload ELSE '' END, 0::bigint
+    FROM shardbus.reminders WHERE type = $1::bigint AND (id, name) >= ($2::bytea, $3::bytea)
+    ORDER BY id, name LIMIT $5::bigint)";
+  try {
+    db.script("BEGIN READ ONLY; SET LOCAL enable_sort = off; SET LOCAL jit = off");
+    std::vector<BacklogRow> page = read_backlog_rows(db.query_with_new_plan(
+        kSql, {type, query.from_id, *query.from_name, query.from_due, query.limit}));
+    db.script("COMMIT");
+    return page;
+  } catch (...) {
+    db.close();
+    throw;
+  }
+}
 
 }  // namespace
 
@@ -161,10 +174,7 @@ std::int64_t read_commit_time(Connection& db, const Commit& commit,
 
 std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                           const BacklogQuery& query) {
-  if (query.from_name) {
-    return read_backlog_rows(db.query_with_new_plan(
-        kBacklogByNameSql, {type, query.from_id, *query.from_name, query.from_due, query.limit}));
-  }
+  if (query.from_name) return read_rows_by_name(db, type, query);
   if (query.every_entity) {
     return read_backlog_rows(
         db.query("SELECT 0, o_id, '', '', 0 FROM shardbus.scan_ids($1, $2, $3)",

@@ -38,10 +38,9 @@ inline std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t ty
     FROM reminders r INDEXED BY reminders_by_time
     WHERE type = ?1 AND due_ms BETWEEN ?2 AND ?4 AND (due_ms > ?2 OR id >= ?3)
     ORDER BY due_ms, id LIMIT ?5)";
-  // The plus keeps the index by time out of it, which would need a sort of all rows for each page.
   static constexpr const char* kByNameSql = R"(
-    SELECT due_ms, id, name, payload, 0 FROM reminders
-    WHERE type = ? AND (id, name) >= (?, ?) AND +due_ms = ? ORDER BY id, name LIMIT ?)";
+    SELECT ?4, id, name, CASE WHEN due_ms = ?4 THEN payload END, 0 FROM reminders
+    WHERE type = ?1 AND (id, name) >= (?2, ?3) ORDER BY id, name LIMIT ?5)";
   if (query.from_name) {
     return read_backlog_rows(
         db.query(kByNameSql, {type, query.from_id, *query.from_name, query.from_due, query.limit}));
