@@ -137,3 +137,60 @@ def test_a_receiver_that_goes_back_to_before_its_first_event_is_told_what_it_lac
     split.restore("second")
     await_kept(node, "late", "trimmed", ["(expired 5)", 6])
     await_kept(node, "late", "whole", [3])
+
+
+def test_a_receiver_that_goes_back_to_before_its_first_event_is_told_of_an_erase(split):
+    node, room = split.node, split.node.client.entity("room", "a")
+    split.subscribe("late", "room", after="now", on_notice="note")
+    split.move("late")
+    split.back_up()
+    post(room, 1, 2)
+    room.ask("close")
+    post(room, 4)
+    await_kept(node, "late", "a", [1, 2, "(erased 3)", 4])
+    wait_until(lambda: revisions(room, after="oldest") == [4], "the events are erased")
+    split.restore("second")
+    await_kept(node, "late", "a", ["(erased 3)", 4])
+
+
+def test_a_receiver_that_goes_back_to_the_start_of_a_replay_notices_later_losses(split):
+    node, room = split.node, split.node.client.entity("brief", "a")
+    split.subscribe("late", "brief")
+    split.move("late")
+    post(room, 1)
+    room.ask("close")
+    wait_until(lambda: revisions(room, after="oldest") == [], "the events are erased")
+    operate(node, "replay", "late", "brief", "--yes")
+    operate(node, "wait", "late", "brief")
+    split.back_up()
+    post(room, 3, 4, 5, 6)
+    await_kept(node, "late", "a", [1, 3, 4, 5, 6])
+    wait_until(lambda: revisions(room, after="oldest") == [6], "the events are trimmed")
+    split.restore("second")
+    wait_until(lambda: "revisions 3 to 5 were trimmed" in node.ctl("subscriptions").stdout,
+               "the source is parked", TIMEOUT)
+    assert kept(node, "late", "a") == ["1"]
+
+
+def test_a_sweep_reads_few_rows_without_statistics_and_in_a_former_copy(split):
+    def sql(text):
+        return split.postgres.sql(text, split.urls["first"])
+
+    node, cursors = split.node, 20_000
+    post(node.client.entity("room", "a"), 1)
+    await_kept(node, "copy", "a", [1])
+    sql("ALTER TABLE shardbus.reminders SET (autovacuum_enabled = false)")
+    sql("INSERT INTO shardbus.reminders SELECT type, ('x' || n)::bytea, name, shard, due_ms, 0,"
+        f" layout, method, payload FROM shardbus.reminders, generate_series(1, {cursors}) n"
+        " WHERE method = '$cursor'")
+    for moves in (False, True):
+        if moves:
+            split.order("move", "copy", "--to", "second")
+        operate(node, "recheck", "copy", "room")
+        operate(node, "wait", "copy", "room")
+    # A connection reports its counts when it ends.
+    sql("SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity"
+        " WHERE datname = current_database() AND pid <> pg_backend_pid()")
+    ((read,),) = sql("SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables"
+                     " WHERE relname = 'reminders'")
+    assert int(read) < 15 * cursors

@@ -36,6 +36,43 @@ def test_a_replay_of_a_trimmed_source_repeats_what_is_left_and_goes_on(node):
         await_kept(node, "copy", "a", [1, 2, 3, 4, 4, 5])
 
 
+@pytest.mark.parametrize("after", [0, "oldest", "now"])
+def test_a_replay_tells_a_receiver_what_it_cannot_get_again(node, after):
+    trimmed, purged = (node.client.entity("brief", name) for name in ("trimmed", "purged"))
+    with hosting(node, archive("copy", "brief", after=after, on_notice="note")):
+        await_row(node, "copy", state="running")
+        post(trimmed, 1, 2, 3, 4)
+        post(purged, 1)
+        await_kept(node, "copy", "purged", [1])
+        wait_until(lambda: revisions(trimmed, after="oldest") == [4], "the rest is trimmed")
+        operate(node, "pause", "copy", "brief")
+        node.ctl_json("purge", "brief", "purged")
+        operate(node, "replay", "copy", "brief", "--yes")
+        operate(node, "resume", "copy", "brief")
+        operate(node, "wait", "copy", "brief")
+        assert kept(node, "copy", "trimmed") == [*"1234", "(replayed 0)", "(expired 3)", "4"]
+        assert kept(node, "copy", "purged") == ["1", "(replayed 0)", "(erased 2)"]
+
+
+@pytest.mark.parametrize(("old", "new", "wanted"), [("now", 0, "123"), ("oldest", "now", "3")])
+def test_a_new_after_applies_to_a_source_whose_first_event_has_failed(node, old, new, wanted):
+    room = node.client.entity("room", "a")
+    post(room, 1, 2)
+    broken.update("123")
+    try:
+        with hosting(node, archive("copy", "room", after=old)):
+            await_row(node, "copy", state="running")
+            post(room, 3)
+            await_row(node, "copy", parked=1)
+    finally:
+        broken.clear()
+    operate(node, "pause", "copy", "room")
+    with hosting(node, archive("copy", "room", after=new)):
+        await_row(node, "copy", after=str(new))
+        operate(node, "resume", "copy", "room")
+        await_kept(node, "copy", "a", wanted)
+
+
 def test_a_replay_does_not_pass_over_events_that_were_never_delivered(node):
     brief, copy = node.client.entity("brief", "a"), archive("copy", "brief")
     with hosting(node, copy):

@@ -59,6 +59,14 @@ void SubscriptionAudit::on_mirrored(const Mirrored& seen) {
     source.applied = source.owed_after = std::nullopt;
     return;
   }
+  // A replay cannot repeat what was trimmed, and says so before its first event.
+  if (seen.notice == "expired" && source.replays > 0 && !source.applied) {
+    const auto& retained = data_.types().at(key.first).entities.at(key.second).events;
+    if (!retained.empty() && retained.begin()->first <= seen.revision)
+      ledger_.fail(what + ", although it is stored");
+    source.applied = seen.revision;
+    return;
+  }
   const auto event = source.events.find(seen.revision);
   if (seen.notice.empty() ? event == source.events.end() || event->second != seen.event
                           : seen.notice != "erased" || !source.erases.contains(seen.revision))

@@ -119,46 +119,59 @@ class Planner {
     return {};
   }
 
-  [[nodiscard]] bool is_new_receiver() const { return cursor_ == Cursor(); }
-  [[nodiscard]] bool has_lost_cursor() const { return is_new_receiver() && source_.origin; }
+  // For a receiver that has not begun: the revision after which a missing event is a loss. One that
+  // was not told of a replay still has what it had before.
+  [[nodiscard]] std::optional<std::uint64_t> owed_after() const {
+    if (cursor_.generation > 0 && spec_.on_notice.empty()) return cursor_.at.revision;
+    if (spec_.after == After::zero) return 0;
+    if (source_.origin != nullptr) return source_.origin->revision;
+    return source_.mark.overflowed ? std::optional(reached_) : std::nullopt;
+  }
+  [[nodiscard]] const Origin* current_origin() const {
+    const Origin* const origin = source_.origin;
+    return origin != nullptr && origin->after == spec_.after ? origin : nullptr;
+  }
 
   // Whatever was written under the mark counts as new, even if the clock has not moved.
   Plan begin() {
-    if (has_lost_cursor() && reached_ != *source_.origin) {
-      progress_.search = {.highest = *source_.origin, .done = true};
-      return {};
+    const Origin* const origin = current_origin();
+    if (spec_.after == After::now && !progress_.search) {
+      return start_search(source_.subscription.since_ms,
+                          origin != nullptr ? origin->revision : source_.mark.intact);
     }
-    if (spec_.after == After::now && !progress_.search && !has_lost_cursor())
-      return start_search(source_.subscription.since_ms, source_.mark.intact);
-    // A receiver that was not told of a replay still has the events that were trimmed since.
-    const bool repeats = cursor_.generation > 0 && spec_.on_notice.empty();
-    const bool wants_all =
-        (spec_.after == After::zero && !repeats) || source_.mark.overflowed || has_lost_cursor();
-    if (last_missing() > reached_ && wants_all && may_be_trimmed()) return expire();
+    const std::optional<std::uint64_t> owed = owed_after();
+    if (owed && last_missing() > std::max(*owed, reached_)) {
+      reached_ = std::max(*owed, reached_);
+      if (may_be_trimmed()) return expire();
+      if (has_had_events() && !spec_.on_notice.empty())
+        return jump(in_hole(last_missing()), "erased");
+    }
     reached_ = last_missing();
-    const bool has_events = !events_.empty();
+    const bool sets_origin = !events_.empty() && spec_.after != After::zero && origin == nullptr;
     Plan plan = continue_at_next();
-    if (has_events && is_new_receiver() && !source_.origin && spec_.after != After::zero &&
-        plan.kind != Plan::Kind::read)
-      plan.origin = reached_;
+    if (sets_origin && plan.kind != Plan::Kind::read) plan.origin = reached_;
     plan.needs_lease_check =
         plan.needs_lease_check || reached_ > 0 || progress_.search || plan.origin;
     return plan;
   }
 
+  [[nodiscard]] bool has_had_events() const {
+    return cursor_ != Cursor() || source_.origin != nullptr;
+  }
+
   [[nodiscard]] Plan expire() const {
-    const bool may_begin_later = !cursor_.has_begun() && !has_lost_cursor();
     return jump(in_hole(last_missing()), "expired",
                 {Errc::history_expired,
                  "the revisions " + std::to_string(reached_ + 1) + " to " +
                      std::to_string(last_missing()) + " were trimmed or erased; skip them, " +
-                     (may_begin_later ? "subscribe after `oldest`, " : "") + "or handle notices"});
+                     (has_had_events() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
   }
 
   // Without notices, a replay passes over what is trimmed. So a loss has to be accepted before it.
   [[nodiscard]] Plan replay() const {
-    const bool has_loss = !has_own_event() && last_missing() > reached_ && may_be_trimmed();
-    if (!has_loss || !spec_.on_notice.empty()) return jump(Cursor().at, "replayed");
+    if (!spec_.on_notice.empty()) return jump(Cursor().at, "replayed");
+    if (has_own_event() || last_missing() <= reached_ || !may_be_trimmed())
+      return jump({Position::Kind::oldest, std::min(reached_, source_.committed)}, "replayed");
     Plan plan = expire();
     plan.to.generation = cursor_.generation;
     return plan;

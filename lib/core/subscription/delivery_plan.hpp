@@ -37,8 +37,8 @@ struct Progress {
 struct Source {
   const Subscription& subscription;
   const Mark& mark;
-  std::uint64_t committed = 0;            // its revision when the read began
-  std::optional<std::uint64_t> origin{};  // see Origin
+  std::uint64_t committed = 0;  // its revision when the read began
+  const Origin* origin = nullptr;
 };
 
 struct Plan {
@@ -62,7 +62,7 @@ struct Plan {
   std::vector<store::Event> events{};
   std::string_view notice{};
   Status error{};
-  std::optional<std::uint64_t> origin{};  // to be committed before the check of the lease ends
+  std::optional<std::uint64_t> origin{};  // see Origin; committed with the check of the lease
 };
 
 // What to read next, without its entity.

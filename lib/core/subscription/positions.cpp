@@ -171,9 +171,10 @@ std::string Origin::name_for(std::string_view receiver_type, std::string_view re
 std::optional<Origin> Origin::decode(const store::Reminder& row) {
   Origin origin{row.name};
   wire::Cursor in(row.payload);
-  wire::read_array(in, 2, [&] {
+  wire::read_array(in, 3, [&] {
     if (in.uint() != kRowFormat) return in.fail();
     origin.revision = in.uint();
+    origin.after = static_cast<SubscriptionSpec::After>(in.uint(2));
   });
   return in.ok() ? std::optional(std::move(origin)) : std::nullopt;
 }
@@ -181,9 +182,10 @@ std::optional<Origin> Origin::decode(const store::Reminder& row) {
 store::Reminder Origin::row() const {
   store::Reminder stored{name, kPositionRowsFrom + 1, 0, "$origin"};
   wire::Writer out(stored.payload);
-  out.array(2);
+  out.array(3);
   out.uint(kRowFormat);
   out.uint(revision);
+  out.uint(static_cast<std::uint64_t>(after));
   return stored;
 }
 

@@ -14,11 +14,14 @@ struct Cursor {
   static std::optional<Cursor> decode(std::string_view bytes);
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] bool has_begun() const { return at.has_revision(); }
+  // After which events continue it; 0 unless it has begun.
+  [[nodiscard]] std::uint64_t revision() const { return has_begun() ? at.revision : 0; }
   // A revision without an epoch and a time matches any cursor with that revision.
   [[nodiscard]] bool matches(const Cursor& other) const;
   friend bool operator==(const Cursor&, const Cursor&) = default;
 
-  // Past an erase or a loss, it is a revision with the epoch and time of the last event.
+  // Past an erase or a loss, it is a revision with the epoch and time of the last event. After a
+  // replay without a notice, it is `oldest` with the revision that the receiver had reached.
   wire::EventPosition at{wire::EventPosition::Kind::oldest};
   // These two keep a delayed delivery from matching once the cursor has gone back.
   std::uint64_t generation = 0;  // see Subscription
@@ -70,7 +73,7 @@ struct Mark {
 };
 
 // Unless a subscription wants every event, its source stores after which revision a receiver began.
-// If the receiver's database loses the cursor, that tells a loss from what was never wanted.
+// When that receiver begins again, this tells a loss from what it never wanted.
 struct Origin {
   static std::string name_for(std::string_view receiver_type, std::string_view receiver_id);
   static std::optional<Origin> decode(const store::Reminder& row);
@@ -79,6 +82,7 @@ struct Origin {
 
   std::string name;
   std::uint64_t revision = 0;
+  SubscriptionSpec::After after{};  // which has chosen it
 };
 inline bool is_origin_row(const store::Reminder& row) {
   return row.due_ms == kPositionRowsFrom + 1;

@@ -32,17 +32,18 @@ void Marks::doubt(Record& record, const Subscription& subscription) {
   put_row(parts_.table, record, mark.row());
 }
 
-std::optional<std::uint64_t> Marks::origin(Record& record, const Subscription& subscription) {
-  const std::vector<Origin>& origins = EntityPositions::of(record).origins;
-  if (origins.empty()) return std::nullopt;
+Origin* Marks::origin(Record& record, const Subscription& subscription) {
+  std::vector<Origin>& origins = EntityPositions::of(record).origins;
+  if (origins.empty()) return nullptr;
   const auto found = std::ranges::find(origins, origin_name(record, subscription), &Origin::name);
-  return found == origins.end() ? std::nullopt : std::optional(found->revision);
+  return found == origins.end() ? nullptr : &*found;
 }
 
 void Marks::set_origin(Record& record, const Subscription& subscription, std::uint64_t revision) {
-  std::vector<Origin>& origins = EntityPositions::of(record).origins;
-  origins.push_back({origin_name(record, subscription), revision});
-  put_row(parts_.table, record, origins.back().row());
+  Origin* own = origin(record, subscription);
+  if (own == nullptr) own = &EntityPositions::of(record).origins.emplace_back();
+  *own = {origin_name(record, subscription), revision, subscription.spec.after};
+  put_row(parts_.table, record, own->row());
 }
 
 Status Marks::unpark(Record& record, const Delivery& command) {

@@ -14,8 +14,8 @@ class Marks {
   void ensure(Record& record, const Subscription& subscription);
   // Has the source ask its receiver what it lacks.
   void doubt(Record& record, const Subscription& subscription);
-  // See Origin.
-  static std::optional<std::uint64_t> origin(Record& record, const Subscription& subscription);
+  // Null if the source has none for its present receiver.
+  static Origin* origin(Record& record, const Subscription& subscription);
   void set_origin(Record& record, const Subscription& subscription, std::uint64_t revision);
   // An operator's retry or skip. Errors: invalid_argument.
   Status unpark(Record& record, const Delivery& command);

@@ -225,14 +225,13 @@ TEST(SubscriptionMark, ASnapshotThatItHasMissedMayHaveTrimmed) {
 }
 
 TEST(SubscriptionOrigin, TellsALossFromWhatWasNeverWanted) {
-  const auto plan_for = [](std::optional<std::uint64_t> origin) {
+  const auto plan_for = [](std::optional<std::uint64_t> began) {
     const Subscription subscription{.spec = {.after = SubscriptionSpec::After::oldest}};
+    const Origin origin{"", began.value_or(0), subscription.spec.after};
     const Mark mark{.intact = 6, .trimmed = true};
     Progress progress{.confirmed = true};
-    Plan plan;
-    while (plan.kind == Plan::Kind::read)
-      plan = plan_delivery({subscription, mark, 6, origin}, progress, {6, true, {{6, 1, "e"}}});
-    return plan;
+    return plan_delivery({subscription, mark, 6, began ? &origin : nullptr}, progress,
+                         {6, true, {{6, 1, "e"}}});
   };
   const Plan first = plan_for(std::nullopt);
   EXPECT_EQ(first.origin, 5);

@@ -20,8 +20,9 @@ TEST(StoredMark, HasAFailureWithOrWithoutLostSessions) {
 }
 
 TEST(StoredOrigin, HasItsReceiverInItsName) {
-  const store::Reminder row{"\xff=r\xffid", kPositionRowsFrom + 1, 0, "$origin", "\x92\x01\x05"};
-  const Origin origin{Origin::name_for("r", "id"), 5};
+  const store::Reminder row{"\xff=r\xffid", kPositionRowsFrom + 1, 0, "$origin",
+                            "\x93\x01\x05\x02"};
+  const Origin origin{Origin::name_for("r", "id"), 5, SubscriptionSpec::After::now};
   EXPECT_TRUE(is_origin_row(row));
   EXPECT_EQ(Origin::decode(row), origin);
   EXPECT_EQ(origin.row().due_ms, row.due_ms);
