@@ -212,8 +212,9 @@ def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began():
             slow.tell("take", {"number": number})
         a.client.flush(PATIENCE)
         site.stop_a()
-        site.worker(b, site.classes)
+        worker = site.worker(b, site.classes)
         assert a.wait_ended() == 0
+        assert worker.stop(PATIENCE).clean
     assert site.seen == site.sent
 
 
