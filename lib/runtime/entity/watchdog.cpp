@@ -15,6 +15,12 @@ bool is_due_for_routing(const Work& work, Time now) {
   return !lone_tell || now - work.hints.reviewed >= std::chrono::seconds(1);
 }
 
+// Nothing else wakes the messages that have waited for a backoff, whatever became of its failure.
+bool awaits_restart(const Work& work) {
+  return work.cell->life.has_failed() ||
+         (work.state.restart_at() != Time{} && work.cell->phase() == core::Phase::inactive);
+}
+
 }  // namespace
 
 void Watchdog::sweep() {
@@ -36,7 +42,7 @@ void Watchdog::sweep() {
     }
     if (work.state.restart_at() > context_.now) {
       table_.sweep_by(work.state.restart_at());
-    } else if (work.cell->life.has_failed() || std::exchange(work.hints.answers_ports, false) ||
+    } else if (awaits_restart(work) || std::exchange(work.hints.answers_ports, false) ||
                is_due_for_routing(work, context_.now)) {
       table_.schedule(work);
     }
