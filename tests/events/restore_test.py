@@ -194,3 +194,19 @@ def test_a_sweep_reads_few_rows_without_statistics_and_in_a_former_copy(split):
     ((read,),) = sql("SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables"
                      " WHERE relname = 'reminders'")
     assert int(read) < 15 * cursors
+
+
+def test_a_replay_without_notices_does_not_hide_a_later_restore_of_the_source(split):
+    node, room = split.node, split.node.client.entity("room", "a")
+    split.subscribe("strict", "room")
+    split.move("room")
+    post(room, 1)
+    split.back_up()
+    post(room, 2, 3)
+    room.ask("close")
+    wait_until(lambda: revisions(room, after="oldest") == [], "the events are erased")
+    operate(node, "replay", "strict", "room", "--yes")
+    operate(node, "wait", "strict", "room")
+    split.restore("second")
+    wait_until(lambda: "history_changed" in node.ctl("subscriptions").stdout, "it parks", TIMEOUT)
+    assert kept(node, "strict", "a") == ["1", "2", "3"]

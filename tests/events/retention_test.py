@@ -10,6 +10,8 @@ from cluster import PATIENT, Cluster
 from rooms import Brief, Room, post, revisions, serving
 from waiting import wait_until
 
+NOTICES = {"on_notice": "note"}
+
 DAY_MS = 86_400_000
 
 
@@ -71,6 +73,41 @@ def test_a_new_after_applies_to_a_source_whose_first_event_has_failed(node, old,
         await_row(node, "copy", after=str(new))
         operate(node, "resume", "copy", "room")
         await_kept(node, "copy", "a", wanted)
+
+
+@pytest.mark.parametrize("after", ["oldest", "now"])
+def test_a_replay_tells_of_trimmed_events_that_an_earlier_after_had_wanted(node, after):
+    brief = node.client.entity("brief", "a")
+    with hosting(node, archive("copy", "brief", on_notice="note")):
+        await_row(node, "copy", state="running")
+        post(brief, 1, 2, 3, 4)
+        wait_until(lambda: revisions(brief, after="oldest") == [4], "the rest is trimmed")
+    with hosting(node, archive("copy", "brief", after=after, on_notice="note")):
+        await_row(node, "copy", after=after, state="running")
+        operate(node, "replay", "copy", "brief", "--yes")
+        await_kept(node, "copy", "a", [1, 2, 3, 4, "(replayed 0)", "(expired 3)", 4])
+
+
+@pytest.mark.parametrize(("first", "second"), [({}, NOTICES), (NOTICES, {})], ids=["come", "go"])
+def test_notices_may_come_or_go_while_a_replay_is_parked(node, first, second):
+    brief = node.client.entity("brief", "a")
+    post(brief, 1, 2)
+    try:
+        with hosting(node, archive("copy", "brief", after="now", **first)):
+            await_row(node, "copy", state="running")
+            post(brief, 3)
+            await_kept(node, "copy", "a", [3])
+            broken.add("3")
+            operate(node, "replay", "copy", "brief", "--yes")
+            await_row(node, "copy", parked=1)
+            operate(node, "pause", "copy", "brief")
+    finally:
+        broken.clear()
+    with hosting(node, archive("copy", "brief", after="now", **second)):
+        if second:
+            operate(node, "replay", "copy", "brief", "--yes")
+        operate(node, "resume", "copy", "brief")
+        await_kept(node, "copy", "a", [3, "(replayed 0)", 3])
 
 
 def test_a_replay_does_not_pass_over_events_that_were_never_delivered(node):

@@ -20,7 +20,7 @@ bool is_searching(const Progress& progress) {
 
 // The revision after which the receiver needs events.
 std::uint64_t reached_by(const Progress& progress) {
-  if (progress.cursor.has_begun()) return progress.cursor.at.revision;
+  if (progress.cursor.has_begun() && !progress.rewinds) return progress.cursor.at.revision;
   return progress.search ? progress.search->highest : 0;
 }
 
@@ -33,6 +33,7 @@ class Planner {
   Plan plan() && {
     if (is_searching(progress_)) return continue_search();
     if (progress_.check == Check::reading) return finish_check();
+    if (progress_.rewinds) return rewind();
     if (!cursor_.has_begun()) return begin();
     if (cursor_.generation < source_.subscription.generation) return replay();
     if (reached_ > source_.committed) return reset();
@@ -119,10 +120,8 @@ class Planner {
     return {};
   }
 
-  // For a receiver that has not begun: the revision after which a missing event is a loss. One that
-  // was not told of a replay still has what it had before.
+  // For a receiver that has not begun: the revision after which a missing event is a loss.
   [[nodiscard]] std::optional<std::uint64_t> owed_after() const {
-    if (cursor_.generation > 0 && spec_.on_notice.empty()) return cursor_.at.revision;
     if (spec_.after == After::zero) return 0;
     if (source_.origin != nullptr) return source_.origin->revision;
     return source_.mark.overflowed ? std::optional(reached_) : std::nullopt;
@@ -133,12 +132,14 @@ class Planner {
   }
 
   // Whatever was written under the mark counts as new, even if the clock has not moved.
-  Plan begin() {
+  Plan search_for_now() {
     const Origin* const origin = current_origin();
-    if (spec_.after == After::now && !progress_.search) {
-      return start_search(source_.subscription.since_ms,
-                          origin != nullptr ? origin->revision : source_.mark.intact);
-    }
+    return start_search(source_.subscription.since_ms,
+                        origin != nullptr ? origin->revision : source_.mark.intact);
+  }
+
+  Plan begin() {
+    if (spec_.after == After::now && !progress_.search) return search_for_now();
     const std::optional<std::uint64_t> owed = owed_after();
     if (owed && last_missing() > std::max(*owed, reached_)) {
       reached_ = std::max(*owed, reached_);
@@ -147,9 +148,10 @@ class Planner {
         return jump(in_hole(last_missing()), "erased");
     }
     reached_ = last_missing();
-    const bool sets_origin = !events_.empty() && spec_.after != After::zero && origin == nullptr;
+    const bool sets_origin =
+        !events_.empty() && spec_.after != After::zero && current_origin() == nullptr;
     Plan plan = continue_at_next();
-    if (sets_origin && plan.kind != Plan::Kind::read) plan.origin = reached_;
+    if (sets_origin && plan.kind != Plan::Kind::read) plan.origin = {"", reached_, spec_.after};
     plan.needs_lease_check =
         plan.needs_lease_check || reached_ > 0 || progress_.search || plan.origin;
     return plan;
@@ -168,13 +170,21 @@ class Planner {
   }
 
   // Without notices, a replay passes over what is trimmed. So a loss has to be accepted before it.
-  [[nodiscard]] Plan replay() const {
+  Plan replay() {
     if (!spec_.on_notice.empty()) return jump(Cursor().at, "replayed");
-    if (has_own_event() || last_missing() <= reached_ || !may_be_trimmed())
-      return jump({Position::Kind::oldest, std::min(reached_, source_.committed)}, "replayed");
+    if (has_own_event() || last_missing() <= reached_ || !may_be_trimmed()) {
+      progress_.rewinds = true;
+      return spec_.after == After::now ? search_for_now() : Plan();
+    }
     Plan plan = expire();
     plan.to.generation = cursor_.generation;
     return plan;
+  }
+
+  // The receiver keeps what it has, so its cursor goes back only as far as events can be repeated.
+  [[nodiscard]] Plan rewind() const {
+    const bool repeats = last_missing() < cursor_.at.revision;
+    return jump(repeats ? Position{.revision = last_missing()} : cursor_.at, "replayed");
   }
 
   // After a notice, the receiver gets all events again. After a skip, it gets those that are newer
@@ -258,7 +268,7 @@ JournalRange next_range(const Progress& progress, std::uint64_t committed) {
   const Cursor& cursor = progress.cursor;
   if (progress.check == Check::reading) return {{}, 1, cursor.at.revision, 1, true};
   const bool is_bare = progress.confirmed && cursor.at.kind == Position::Kind::revision;
-  const std::uint32_t own = cursor.has_begun() && !is_bare ? 1 : 0;
+  const std::uint32_t own = cursor.has_begun() && !progress.rewinds && !is_bare ? 1 : 0;
   return {.lowest = reached_by(progress) + 1 - own,
           .highest = committed,
           .limit = progress.limit + own,
@@ -266,11 +276,15 @@ JournalRange next_range(const Progress& progress, std::uint64_t committed) {
 }
 
 // The receiver refuses events that do not continue its cursor, so only those may be sent on a
-// guess.
+// guess. One that has begun without an origin did so while it wanted every event.
 Plan plan_delivery(const Source& source, Progress& progress, JournalSlice slice) {
   Plan plan = Planner(source, progress, std::move(slice)).plan();
-  if (progress.confirmed || plan.kind == Plan::Kind::events || plan.kind == Plan::Kind::read)
-    return plan;
+  if (progress.confirmed && progress.cursor.has_begun() && source.origin == nullptr &&
+      source.subscription.spec.after != After::zero && plan.notice != "changed" &&
+      plan.kind != Plan::Kind::read)
+    plan.origin = Origin{"", 0, After::zero};
+  const bool may_guess = plan.kind == Plan::Kind::events && !plan.origin;
+  if (progress.confirmed || may_guess || plan.kind == Plan::Kind::read) return plan;
   return {.kind = Plan::Kind::probe, .revision = plan.revision};
 }
 

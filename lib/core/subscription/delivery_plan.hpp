@@ -25,6 +25,7 @@ struct Progress {
   void forget_reads() {
     search.reset();
     check = Check::none;
+    rewinds = false;
   }
 
   Cursor cursor{};
@@ -32,6 +33,7 @@ struct Progress {
   std::uint32_t limit = 32;  // of the events that are sent together
   std::optional<Search> search{};
   Check check = Check::none;
+  bool rewinds = false;  // it looks for the start of a replay that has no notice
 };
 
 struct Source {
@@ -62,7 +64,7 @@ struct Plan {
   std::vector<store::Event> events{};
   std::string_view notice{};
   Status error{};
-  std::optional<std::uint64_t> origin{};  // see Origin; committed with the check of the lease
+  std::optional<Origin> origin{};  // without its name; committed with the check of the lease
 };
 
 // What to read next, without its entity.

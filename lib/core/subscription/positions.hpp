@@ -14,14 +14,11 @@ struct Cursor {
   static std::optional<Cursor> decode(std::string_view bytes);
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] bool has_begun() const { return at.has_revision(); }
-  // After which events continue it; 0 unless it has begun.
-  [[nodiscard]] std::uint64_t revision() const { return has_begun() ? at.revision : 0; }
   // A revision without an epoch and a time matches any cursor with that revision.
   [[nodiscard]] bool matches(const Cursor& other) const;
   friend bool operator==(const Cursor&, const Cursor&) = default;
 
-  // Past an erase or a loss, it is a revision with the epoch and time of the last event. After a
-  // replay without a notice, it is `oldest` with the revision that the receiver had reached.
+  // Past an erase or a loss, it is a revision with the epoch and time of the last event.
   wire::EventPosition at{wire::EventPosition::Kind::oldest};
   // These two keep a delayed delivery from matching once the cursor has gone back.
   std::uint64_t generation = 0;  // see Subscription

@@ -326,13 +326,13 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
     if (!quick || round.applied == progress.limit)
       progress.limit = std::clamp(quick ? progress.limit * 2 : progress.limit / 2, 1U, kRoundMax);
     progress.confirm(round.plan.after(round.applied));
-    on_progress(*lane, progress.cursor.revision(), progress.cursor.at.time_ms);
+    on_progress(*lane, progress.cursor.at.revision, progress.cursor.at.time_ms);
   }
   if (round.applied == round.size.events) return carry_on(lane);
   if (!round.reported) return on_error(lane, round);
   progress.confirm(*round.reported);
   Mark& mark = mark_of(*lane);
-  mark.acknowledged = std::min(mark.acknowledged, progress.cursor.revision());
+  mark.acknowledged = std::min(mark.acknowledged, progress.cursor.at.revision);
   queue(lane);
 }
 
@@ -374,7 +374,7 @@ void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view no
   // A sweep has the mark forget how far the receiver is.
   const Progress& progress = lane->progress;
   if (notice.empty() && progress.confirmed)
-    mark.acknowledged = std::min(progress.cursor.revision(), lane->record.committed_revision);
+    mark.acknowledged = std::min(progress.cursor.at.revision, lane->record.committed_revision);
   Failure& failure = *mark.failure;
   std::string scratch;
   failure.error = wire::clean_text(error.message().substr(0, kErrorBytesMax), scratch);

@@ -39,10 +39,11 @@ Origin* Marks::origin(Record& record, const Subscription& subscription) {
   return found == origins.end() ? nullptr : &*found;
 }
 
-void Marks::set_origin(Record& record, const Subscription& subscription, std::uint64_t revision) {
+void Marks::set_origin(Record& record, const Subscription& subscription, Origin value) {
   Origin* own = origin(record, subscription);
   if (own == nullptr) own = &EntityPositions::of(record).origins.emplace_back();
-  *own = {origin_name(record, subscription), revision, subscription.spec.after};
+  value.name = origin_name(record, subscription);
+  *own = std::move(value);
   put_row(parts_.table, record, own->row());
 }
 

@@ -16,7 +16,7 @@ class Marks {
   void doubt(Record& record, const Subscription& subscription);
   // Null if the source has none for its present receiver.
   static Origin* origin(Record& record, const Subscription& subscription);
-  void set_origin(Record& record, const Subscription& subscription, std::uint64_t revision);
+  void set_origin(Record& record, const Subscription& subscription, Origin value);
   // An operator's retry or skip. Errors: invalid_argument.
   Status unpark(Record& record, const Delivery& command);
   // These two also trim what no mark needs any more. A mark stays while much of that is left.

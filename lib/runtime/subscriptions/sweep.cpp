@@ -111,7 +111,7 @@ void Sweep::on_cursors(BacklogQuery query, const Page& page) {
     if (!row.name.starts_with(prefix)) continue;
     const std::string id = row.name.substr(prefix.size());
     const Cursor cursor = Cursor::decode(row.payload).value_or(Cursor());
-    if (cursor.revision() > 0 && subscription_.receiver_of(id) == row.id)
+    if (cursor.at.revision > 0 && subscription_.receiver_of(id) == row.id)
       mark(id, Delivery::Kind::mark_if_missing);
   }
 }

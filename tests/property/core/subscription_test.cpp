@@ -234,7 +234,7 @@ TEST(SubscriptionOrigin, TellsALossFromWhatWasNeverWanted) {
                          {6, true, {{6, 1, "e"}}});
   };
   const Plan first = plan_for(std::nullopt);
-  EXPECT_EQ(first.origin, 5);
+  EXPECT_EQ(first.origin.value().revision, 5);
   EXPECT_TRUE(first.needs_lease_check);
   EXPECT_EQ(plan_for(5).kind, Plan::Kind::events);
   EXPECT_EQ(plan_for(2).error.code(), Errc::history_expired);
