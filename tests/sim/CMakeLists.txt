@@ -180,6 +180,9 @@ shardbus_seeds(narrow_outbox_window --enqueue --seed 470404000 --seeds 1)
 # In this one the only worker of the newer release is attached to a node on probation.
 shardbus_seeds(canary_on_probation --overload --versions --seed 653573124 --seeds 1)
 
+# In this one the coordinator's first connection to a joining node takes very long.
+shardbus_seeds(slow_link_to_joiner --overload --seed 147217643699 --seeds 1)
+
 # In this one a read is refused just after an overlapping one has failed, which restarts the entity.
 shardbus_seeds(refusal_during_restart --versions --seed 893679293537 --seeds 1)
 

@@ -130,6 +130,16 @@ void DigestIntake::miss_set(const Digest& digest) {
   if (takes_part(roster_.set(), digest.from.key)) {
     liveness_.heard(digest.from.key);
   }
+  // The digest that admits a node names it as unheard. If that stood until the next list, a slow
+  // first connection would look like a split.
+  const Member* const self = find_member(roster_.set(), context_.self);
+  const Digest* const known = directory_.digest_of(digest.from.key);
+  if (self != nullptr && self->state == MemberState::joining && known != nullptr) {
+    Digest updated = *known;
+    erase(updated.unreachable, context_.self);
+    if (contains(digest.unreachable, context_.self)) insert(updated.unreachable, context_.self);
+    directory_.note(updated);
+  }
   gossip_.ask_for_set(digest.from.key);
 }
 
