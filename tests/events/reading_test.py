@@ -161,6 +161,14 @@ def test_the_command_warns_of_a_gap_in_the_stored_events(node):
         assert done.returncode == 0 and ("revisions 3 to 4 were trimmed" in done.stderr) == warns
 
 
+def test_the_command_warns_if_no_event_is_left_or_the_revision_is_unknown(node):
+    post(node.client.entity("brief", "emptied"), 1, 2, 3, 4)
+    warnings = [node.ctl("events", "brief", "emptied", "--after", after).stderr for after in "249"]
+    assert "revisions 3 to 4 were trimmed" in warnings[0]
+    assert "warning" not in warnings[1]
+    assert "has revision 4, and not 9" in warnings[2]
+
+
 def test_a_cursor_reveals_that_an_older_database_was_put_back(tmp_path):
     def post_once(folder):
         with serving(f"sqlite:{tmp_path}/{folder}/db") as node:

@@ -66,11 +66,24 @@ void show_state(const Globals& globals, const StoreArguments& given) {
     print_progress("there are more events: use `events TYPE ID --all`");
 }
 
-// Without a revision to continue from, the user has asked for whatever is stored.
-void warn_of_gap(std::uint64_t after, std::uint64_t first) {
-  if (after == 0 || first == after + 1) return;
+void warn_of_gap(std::uint64_t after, std::uint64_t next) {
+  if (next <= after + 1) return;
   print_progress("warning: the revisions " + std::to_string(after + 1) + " to " +
-                 std::to_string(first - 1) + " were trimmed or erased");
+                 std::to_string(next - 1) + " were trimmed or erased");
+}
+
+// `reached`: the entity's revision before the listing, unless more events follow or it is unknown.
+void warn_of_gaps(std::uint64_t after, const Json& events, std::optional<std::uint64_t> reached) {
+  if (events.empty() && reached && *reached < after) {
+    return print_progress("warning: the entity has revision " + std::to_string(*reached) +
+                          ", and not " + std::to_string(after) +
+                          "; check its id, and whether the database was restored");
+  }
+  for (const Json& event : events) {
+    const auto revision = event.at("revision").get<std::uint64_t>();
+    warn_of_gap(std::exchange(after, revision), revision);
+  }
+  if (reached) warn_of_gap(after, *reached + 1);
 }
 
 void show_events(const Globals& globals, const StoreArguments& given) {
@@ -78,6 +91,13 @@ void show_events(const Globals& globals, const StoreArguments& given) {
   StoreReader reader(globals, given.source);
   const Paging& paging = given.paging;
   Json events = Json::array(), next;
+  // Without a revision to continue from, the user has asked for whatever is stored.
+  const bool continues = paging.after > 0;
+  std::optional<std::uint64_t> reached;
+  if (continues) {
+    if (const auto entity = reader.try_query("store_state", query))
+      reached = entity->at("revision").get<std::uint64_t>();
+  }
   query["after"] = paging.after;
   while (true) {
     // Only an empty page is the last, so a full one is followed by a look for one more record.
@@ -90,8 +110,7 @@ void show_events(const Globals& globals, const StoreArguments& given) {
     for (Json& event : page) events.push_back(std::move(event));
   }
   if (events.empty()) reader.warn_if_unknown(given.type);
-  if (!events.empty())
-    warn_of_gap(paging.after, events.front().at("revision").get<std::uint64_t>());
+  if (continues) warn_of_gaps(paging.after, events, next.is_null() ? reached : std::nullopt);
   print_page(globals, given.source, "events", std::move(events), next);
 }
 
