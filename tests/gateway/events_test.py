@@ -54,6 +54,12 @@ def test_a_bad_request_names_its_fault(node, headers):
     assert node.post(HISTORY, None, headers).status == 405
 
 
+def test_openapi_has_the_events_of_a_type_without_a_description():
+    with Served("--builtin-topic=true", "--store", "memory", store=None) as node:
+        paths = node.get("$openapi").json["paths"]
+    assert [path for path in paths if "$events" in path] == ["/v1/topic/{id}/$events"]
+
+
 def test_openapi_leaves_out_the_methods_of_a_subscription(node):
     @shardbus.define("tally")
     class Tally:

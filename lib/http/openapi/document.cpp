@@ -93,8 +93,7 @@ bool OpenApiDocument::concerns(const std::string& type) const {
          (rights_->may_query(type) || rights_->may_follow(type) || !granted_methods(type).empty());
 }
 
-void OpenApiDocument::add(const std::string& type, const Json& description, bool has_view) {
-  const Json declared = description.is_null() ? Json{{"open", true}} : description;
+void OpenApiDocument::add(const std::string& type, const Json& declared, bool has_view) {
   Json methods = declared.value("methods", Json::object());
   if (declared.value("open", false)) {
     for (const std::string& name : granted_methods(type))

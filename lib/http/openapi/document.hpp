@@ -16,9 +16,9 @@ class OpenApiDocument {
   OpenApiDocument(std::shared_ptr<const access::Rights> rights, bool has_tokens);
 
   [[nodiscard]] bool concerns(const std::string& type) const;
-  // `description` is that of lib/wire/RELEASES.md, or null if the type has none.
+  // `declared` is a description as in lib/wire/RELEASES.md.
   // Throws Json::exception if it is malformed.
-  void add(const std::string& type, const Json& description, bool has_view);
+  void add(const std::string& type, const Json& declared, bool has_view);
   [[nodiscard]] std::string text() const;
 
  private:

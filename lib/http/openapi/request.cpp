@@ -8,7 +8,8 @@ namespace {
 
 struct TypeNames {
   std::vector<std::string> names;
-  MSGPACK_DEFINE_MAP(names)
+  std::set<std::string> with_events;
+  MSGPACK_DEFINE_MAP(names, with_events)
 };
 
 struct DescribedType {
@@ -42,7 +43,9 @@ class OpenApiRequest : public std::enable_shared_from_this<OpenApiRequest> {
   }
 
   void on_names(const Result<std::string>& reply) {
-    types_ = unpack<TypeNames>(reply.value()).value().names;
+    TypeNames all = unpack<TypeNames>(reply.value()).value();
+    types_ = std::move(all.names);
+    with_events_ = std::move(all.with_events);
     std::erase_if(types_, [this](const std::string& type) { return !document_.concerns(type); });
     next();
   }
@@ -51,7 +54,9 @@ class OpenApiRequest : public std::enable_shared_from_this<OpenApiRequest> {
     const std::string& type = types_[done_++];
     if (!reply && (reply.error().code() == Errc::no_such_type ||
                    reply.error().code() == Errc::no_such_method)) {
-      document_.add(type, nullptr, false);
+      nlohmann::json known{{"open", true}};
+      if (with_events_.contains(type)) known["persistence"] = "events";
+      document_.add(type, known, false);
     } else {
       const DescribedType described = unpack<DescribedType>(reply.value()).value();
       document_.add(type, nlohmann::json::parse(to_json(described.description).value()),
@@ -74,6 +79,7 @@ class OpenApiRequest : public std::enable_shared_from_this<OpenApiRequest> {
   NodeAsks node_;
   OpenApiDocument document_;
   std::vector<std::string> types_;
+  std::set<std::string> with_events_;
   std::size_t done_ = 0;
 };
 

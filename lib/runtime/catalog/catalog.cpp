@@ -222,6 +222,13 @@ Result<HostedType> Catalog::with_storage(HostedType type, const Behaviour& behav
   return type;
 }
 
+bool Catalog::stores_events(std::string_view type) const {
+  const TypeInfo* const own = find(type);
+  if (own != nullptr && own->hosted()) return own->placement.persistence == Persistence::events;
+  const HostedType* const others = known(type);
+  return others != nullptr && others->placement.persistence == Persistence::events;
+}
+
 bool Catalog::hosted_elsewhere(std::string_view type) const {
   const HostedType* const others = known(type);
   return others != nullptr && std::ranges::any_of(others->hosts_elsewhere,

@@ -103,6 +103,8 @@ class Catalog {
 
   // Adds the persistence, and this node's store. Errors: invalid_argument (the node lacks a store).
   Result<HostedType> with_storage(HostedType type, const Behaviour& behaviour) const;
+  // Whether some member hosts the type, with events.
+  [[nodiscard]] bool stores_events(std::string_view type) const;
   // As the cluster hosts it; null if nobody does.
   [[nodiscard]] const HostedType* known(std::string_view type) const {
     return find_hosted(known_types_, type);

@@ -161,13 +161,16 @@ std::string list_releases(DataParts& parts, const std::string& wanted) {
   }
   std::string answer;
   ReleaseAnswer out(answer);
-  out.map(4);
+  out.map(5);
   out.key("node").str(parts.context.config.self.name);
   out.key("revision").uint(parts.release_keeper.newest_revision(wanted));
   std::set<std::string> all(names.begin(), names.end());
   for (std::uint32_t index = 0; index < parts.catalog.size(); ++index)
     all.insert(parts.catalog.at(index).name);
   out.key("names").array(all.size());
+  for (const std::string& name : all) out.str(name);
+  std::erase_if(all, [&](const std::string& name) { return !parts.catalog.stores_events(name); });
+  out.key("with_events").array(all.size());
   for (const std::string& name : all) out.str(name);
   out.key("types").array(names.size());
   for (const std::string& name : names)
