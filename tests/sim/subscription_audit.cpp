@@ -56,6 +56,7 @@ void SubscriptionAudit::on_mirrored(const Mirrored& seen) {
   if (seen.notice == "replayed") {
     if (++source.replays > stored_.replays[seen.type].size())
       ledger_.fail(what + ", without a replay");
+    source.highest = std::max(source.highest, source.applied.value_or(0));
     source.applied = source.owed_after = std::nullopt;
     return;
   }
@@ -64,6 +65,11 @@ void SubscriptionAudit::on_mirrored(const Mirrored& seen) {
     const auto& retained = data_.types().at(key.first).entities.at(key.second).events;
     if (!retained.empty() && retained.begin()->first <= seen.revision)
       ledger_.fail(what + ", although it is stored");
+    for (const auto& [revision, event] : source.events) {
+      if (source.highest > 0 && revision > source.highest && revision <= seen.revision &&
+          !is_poison(event))
+        ledger_.fail(what + ", although it never had " + std::to_string(revision));
+    }
     source.applied = seen.revision;
     return;
   }

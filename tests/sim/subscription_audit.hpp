@@ -46,6 +46,7 @@ class SubscriptionAudit {
     std::optional<std::uint64_t> applied;
     std::optional<std::uint64_t> owed_after;  // until then, if that is known
     std::uint64_t replays = 0;
+    std::uint64_t highest = 0;  // that was applied before any of those
   };
 
   void on_source_write(const Key& key, const store::EntityWrite& write);
