@@ -31,6 +31,13 @@ class Planner {
       : source_(source), progress_(progress), slice_(std::move(slice)) {}
 
   Plan plan() && {
+    Plan plan = next_step();
+    if (lacks_origin(plan)) plan.origin = Origin{"", 0, After::zero};
+    return plan;
+  }
+
+ private:
+  Plan next_step() {
     if (is_searching(progress_)) return continue_search();
     if (progress_.check == Check::reading) return finish_check();
     if (progress_.rewinds) return rewind();
@@ -54,7 +61,14 @@ class Planner {
     return may_be_trimmed() ? expire() : jump(in_hole(last_missing()), "erased");
   }
 
- private:
+  // A receiver that has begun without an origin did so while it wanted every event. If it loses its
+  // cursor, only an origin shows that, and that it was owed the notice of an erase.
+  [[nodiscard]] bool lacks_origin(const Plan& plan) const {
+    if (source_.origin != nullptr || !progress_.confirmed || !cursor_.has_begun() ||
+        plan.kind == Plan::Kind::read || plan.notice == "changed")
+      return false;
+    return spec_.after != After::zero || (plan.notice == "erased" && !spec_.on_notice.empty());
+  }
   [[nodiscard]] bool has_own_event() const {
     return !events_.empty() && events_.front().revision == reached_;
   }
@@ -276,13 +290,9 @@ JournalRange next_range(const Progress& progress, std::uint64_t committed) {
 }
 
 // The receiver refuses events that do not continue its cursor, so only those may be sent on a
-// guess. One that has begun without an origin did so while it wanted every event.
+// guess.
 Plan plan_delivery(const Source& source, Progress& progress, JournalSlice slice) {
   Plan plan = Planner(source, progress, std::move(slice)).plan();
-  if (progress.confirmed && progress.cursor.has_begun() && source.origin == nullptr &&
-      source.subscription.spec.after != After::zero && plan.notice != "changed" &&
-      plan.kind != Plan::Kind::read)
-    plan.origin = Origin{"", 0, After::zero};
   const bool may_guess = plan.kind == Plan::Kind::events && !plan.origin;
   if (progress.confirmed || may_guess || plan.kind == Plan::Kind::read) return plan;
   return {.kind = Plan::Kind::probe, .revision = plan.revision};

@@ -69,8 +69,8 @@ struct Mark {
   std::uint64_t erased = 0;  // of the last erase or purge under this mark, or just before it
 };
 
-// Unless a subscription wants every event, its source stores after which revision a receiver began.
-// When that receiver begins again, this tells a loss from what it never wanted.
+// After which revision a receiver began. When it begins again, this tells a loss from what it never
+// wanted. For a subscription that wants every event, a source needs one only once it is erased.
 struct Origin {
   static std::string name_for(std::string_view receiver_type, std::string_view receiver_id);
   static std::optional<Origin> decode(const store::Reminder& row);
@@ -104,7 +104,7 @@ struct Delivery {
     retry,
     skip,
     trim,             // its answer is not empty if there is more to do
-    mark_if_missing,  // which a source is whose first commit the database has lost
+    mark_if_missing,  // marks only a source that has no commit, as after a restore
   };
 
   static std::optional<Delivery> decode(std::string_view raw);
