@@ -1,10 +1,14 @@
 """Subscriptions when one of two databases is restored from a backup."""
 
+import subprocess
+import threading
+
 import pytest
 import shardbus
-from archives import archive, await_kept, await_row, kept, operate
+from archives import Archived, archive, await_kept, await_row, kept, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
+from postgres import program
 from rooms import TIMEOUT, Brief, Room, post, revisions
 from waiting import wait_until
 
@@ -139,9 +143,10 @@ def test_a_receiver_that_goes_back_to_before_its_first_event_is_told_what_it_lac
     await_kept(node, "late", "whole", [3])
 
 
-def test_a_receiver_that_goes_back_to_before_its_first_event_is_told_of_an_erase(split):
+@pytest.mark.parametrize("after", ["now", 0])
+def test_a_receiver_that_goes_back_to_before_its_first_event_is_told_of_an_erase(split, after):
     node, room = split.node, split.node.client.entity("room", "a")
-    split.subscribe("late", "room", after="now", on_notice="note")
+    split.subscribe("late", "room", after=after, on_notice="note")
     split.move("late")
     split.back_up()
     post(room, 1, 2)
@@ -210,3 +215,70 @@ def test_a_replay_without_notices_does_not_hide_a_later_restore_of_the_source(sp
     split.restore("second")
     wait_until(lambda: "history_changed" in node.ctl("subscriptions").stdout, "it parks", TIMEOUT)
     assert kept(node, "strict", "a") == ["1", "2", "3"]
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_lost_event_is_not_applied_by_a_handler_that_outlasts_the_restore(split, nodes):
+    node, began, may_end = split.node, threading.Event(), threading.Event()
+
+    @shardbus.define("slow", shards=4)
+    class Slow(Archived):
+        @shardbus.subscribes("room", on_notice="note")
+        def record(self, item):
+            began.set()
+            assert may_end.wait(3 * TIMEOUT)
+            self.keep(item)
+
+    # With three nodes, that of the receiver has no shard in the restored database.
+    members = [node, *(node.cluster.add(name) for name in "bc"[:nodes - 1])]
+    node.cluster.worker(members[-1], [Slow])
+    operate(node, "wait", "slow", "room")
+    split.move("room")
+    split.back_up()
+    post(node.client.entity("room", "new"), "lost")
+    await_kept(node, "copy", "new", ["lost"])
+    assert began.wait(TIMEOUT)
+    split.restore("second")
+    await_kept(node, "copy", "new", ["lost", "(changed 0)"])
+    operate(node, "wait", "slow", "room")
+    may_end.set()
+    assert kept(node, "slow", "new") == []
+    post_once(node.client.entity("room", "new"), "kept")
+    await_kept(node, "slow", "new", ["kept"])
+
+
+def test_a_removed_source_is_noticed_by_a_receiver_that_was_away_during_the_restore(split):
+    node, away = split.node, archive("away", "room", on_notice="note")
+    split.move("room")
+    split.back_up()
+    with shardbus.Worker(node.address, [away]):
+        post(node.client.entity("room", "new"), 1)
+        await_kept(node, "away", "new", [1])
+    await_kept(node, "copy", "new", [1])
+    split.restore("second")
+    await_kept(node, "copy", "new", [1, "(changed 0)"])
+    split.host(away)
+    await_kept(node, "away", "new", [1, "(changed 0)"])
+
+
+@pytest.mark.parametrize(("restored", "lowers_timeline", "expected"), [
+    ("copy", False, [1]), ("copy", True, [1]), ("room", False, [1, "(changed 0)"])])
+def test_a_dump_that_is_loaded_while_no_node_runs_is_noticed(split, restored, lowers_timeline,
+                                                             expected):
+    node, url = split.node, split.urls["second"]
+    split.move(restored)
+    dump = subprocess.run([program("pg_dump"), "--inserts", "--schema=shardbus", url],
+                          capture_output=True, text=True, check=True).stdout
+    if lowers_timeline:
+        ctl_json("store", "accept", "--store", url)
+    post(node.client.entity("room", "a"), 1)
+    await_kept(node, "copy", "a", [1])
+    await_row(node, "copy", state="running", sources=0)
+    assert node.stop() == 0
+    split.postgres.sql("DROP SCHEMA shardbus CASCADE", url)
+    subprocess.run([program("psql"), "-qv", "ON_ERROR_STOP=1", url], input=dump, text=True,
+                   capture_output=True, check=True)
+    node.start()
+    split.host(Room, archive("copy", "room", on_notice="note"))
+    operate(node, "wait", "copy", "room")
+    assert kept(node, "copy", "a") == list(map(str, expected))

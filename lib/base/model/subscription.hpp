@@ -66,11 +66,21 @@ struct BacklogQuery {
   std::optional<std::string> from_name{};
 };
 
+// The running server on which a node has last reached a database. All are 0 until it has.
+struct DatabaseServer {
+  friend bool operator==(const DatabaseServer&, const DatabaseServer&) = default;
+
+  std::uint64_t database = 0, timeline = 0;  // see store::Timeline
+  std::uint64_t run = 0;  // changes with a restart, a failover or a restore; see ServerMark
+};
+
 // A second base of each built-in Store. Threads and callbacks are as for that.
 class BacklogReader {
  public:
   virtual ~BacklogReader() = default;
   virtual void read_backlog(BacklogQuery query, Store::Done<std::vector<BacklogRow>> done) = 0;
+  // Empty if the store has one database, where sources and receivers lose commits only together.
+  [[nodiscard]] virtual std::vector<DatabaseServer> servers() const { return {}; }
 };
 
 }  // namespace shardbus

@@ -78,7 +78,7 @@ Result<Registry> Registry::decode(std::string_view bytes) {
     });
     for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
       const std::uint64_t database = in.uint();
-      registry.timelines_[database] = in.uint();
+      registry.runs_[database] = in.uint();
     }
   });
   if (in.ok() && in.remaining() == 0) return registry;
@@ -92,10 +92,10 @@ std::string Registry::encode() const {
   out.array(2);
   out.array(all_.size());
   for (const Subscription& one : all_) write_subscription(out, one);
-  out.map(timelines_.size());
-  for (const auto& [database, number] : timelines_) {
+  out.map(runs_.size());
+  for (const auto& [database, run] : runs_) {
     out.uint(database);
-    out.uint(number);
+    out.uint(run);
   }
   return bytes;
 }
@@ -134,12 +134,13 @@ bool Registry::declare(const std::string& receiver, const std::string& source,
   return true;
 }
 
-void Registry::note_timeline(std::uint64_t database, std::uint64_t number) {
-  if (all_.empty() || number == 0) return;
-  std::uint64_t& latest = timelines_[database];
-  if (number <= latest) return;
-  latest = number;
-  if (timelines_.size() > 1) sweep_all();
+void Registry::note_servers(const std::vector<DatabaseServer>& servers) {
+  if (all_.empty()) return;
+  bool changed = false;
+  for (const DatabaseServer& one : servers) {
+    if (one.run != 0) changed |= std::exchange(runs_[one.database], one.run) != one.run;
+  }
+  if (changed) sweep_all();
 }
 
 void Registry::sweep_all() {

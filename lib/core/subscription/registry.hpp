@@ -52,14 +52,15 @@ class Registry {
   // False: the registry is full.
   bool declare(const std::string& receiver, const std::string& source, const SubscriptionSpec& spec,
                std::int64_t now_ms);
-  // One of several databases may lose commits alone, so a new timeline then calls for sweeps.
-  void note_timeline(std::uint64_t database, std::uint64_t number);
+  // One of several databases may lose commits alone, even while no node runs. Whatever can do that
+  // changes the run of its server, so another run calls for sweeps.
+  void note_servers(const std::vector<DatabaseServer>& servers);
   void sweep_all();
   friend bool operator==(const Registry&, const Registry&) = default;
 
  private:
   std::vector<Subscription> all_;
-  std::map<std::uint64_t, std::uint64_t> timelines_;  // by database
+  std::map<std::uint64_t, std::uint64_t> runs_;  // of the servers, by database
 };
 
 }  // namespace shardbus::subscription

@@ -43,7 +43,8 @@ class SubscriptionPort {
   virtual bool continues_run(Record& record, const Work& work, const Letter& letter) = 0;
   virtual bool settles(Record& record, const Letter& letter) = 0;
   virtual void on_started(Record& record, const Turn& turn) = 0;
-  // For a turn that is about to be applied. False: the event before it has failed meanwhile.
+  // For a turn that is about to be applied. False: the event before it has failed meanwhile,
+  // or the database of its source has gone back in time.
   virtual bool advance_cursor(Record& record, const Letter& letter) = 0;
 };
 

@@ -2,17 +2,22 @@
 
 namespace shardbus::subscription {
 
-std::vector<DurableShard*> Parts::source_shards(const std::string& type) const {
+std::vector<DurableShard*> Parts::served_shards(const std::string& type) const {
   std::vector<DurableShard*> shards;
   const runtime::TypeInfo* const info = catalog.find(type);
   if (info == nullptr) return shards;
-  const runtime::EntityKind& kind = entities.table.kind(*info);
-  if (kind.behaviour.persistence != Persistence::events) return shards;
-  for (const auto& shard : kind.shards) {
+  for (const auto& shard : entities.table.kind(*info).shards) {
     if (shard != nullptr && shard->durable != nullptr && shard->durable->serves())
       shards.push_back(shard->durable);
   }
   return shards;
+}
+
+std::vector<DurableShard*> Parts::source_shards(const std::string& type) const {
+  const runtime::TypeInfo* const info = catalog.find(type);
+  if (info == nullptr || entities.table.kind(*info).behaviour.persistence != Persistence::events)
+    return {};
+  return served_shards(type);
 }
 
 DurableShard* Parts::served(const runtime::TypeInfo& type, ShardId shard) const {
@@ -25,13 +30,6 @@ DurableShard* Parts::served(const runtime::TypeInfo& type, ShardId shard) const 
 const DurableShard* Parts::first_shard(const std::string& type) const {
   const runtime::TypeInfo* const info = catalog.find(type);
   return info == nullptr ? nullptr : served(*info, ShardId{0});
-}
-
-bool Parts::has_source(const std::string& type) const {
-  const runtime::TypeInfo* const own = catalog.find(type);
-  if (own != nullptr && own->hosted()) return own->placement.persistence == Persistence::events;
-  const HostedType* const known = catalog.known(type);
-  return known != nullptr && known->placement.persistence == Persistence::events;
 }
 
 void Parts::ask_members(std::string_view method, std::string_view payload,

@@ -10,7 +10,9 @@ using runtime::DurableShard;
 using runtime::Record;
 
 struct Parts : runtime::Loader::Parts {
-  // The shards of the type whose leases this node has; none unless it stores events.
+  // The shards of the type whose leases this node has.
+  [[nodiscard]] std::vector<DurableShard*> served_shards(const std::string& type) const;
+  // Likewise, but none unless it stores events.
   [[nodiscard]] std::vector<DurableShard*> source_shards(const std::string& type) const;
   // Null unless this node has the lease.
   [[nodiscard]] DurableShard* served(const runtime::TypeInfo& type, ShardId shard) const;
@@ -20,11 +22,17 @@ struct Parts : runtime::Loader::Parts {
     return first_shard(type) != nullptr;
   }
   // Whether some member hosts the type, with events.
-  [[nodiscard]] bool has_source(const std::string& type) const;
+  [[nodiscard]] bool has_source(const std::string& type) const {
+    return catalog.stores_events(type);
+  }
   // Asks each member's `$node`, this one's too. `done` follows the last `each`.
   void ask_members(std::string_view method, std::string_view payload,
                    const std::function<void(const ReplyView&)>& each,
                    const std::function<void()>& done) const;
+  // See BacklogReader.
+  [[nodiscard]] std::vector<DatabaseServer> servers() const {
+    return dynamic_cast<const BacklogReader&>(link.store()).servers();
+  }
   // The asks that one subscription may have open.
   [[nodiscard]] std::size_t window() const;
   // By the store's clock, so only while this node has a lease.

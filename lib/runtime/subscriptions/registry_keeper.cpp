@@ -21,8 +21,10 @@ Result<Registry> decode_registry(const store::StoredEntity& entity) {
 
 }  // namespace
 
-RegistryKeeper::RegistryKeeper(const Parts& parts)
-    : parts_(parts), store_(parts.context, parts.link.completions(), "$subscriptions") {}
+RegistryKeeper::RegistryKeeper(const Parts& parts, TimelineFence& fence)
+    : parts_(parts),
+      fence_(fence),
+      store_(parts.context, parts.link.completions(), "$subscriptions") {}
 
 const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscription) const {
   const auto found = declared_.find({subscription.receiver, subscription.source});
@@ -102,7 +104,10 @@ void RegistryKeeper::step() {
   if (reads_.at_join == 0 && parts_.link.databases() != nullptr && !parts_.context.joining)
     reads_.at_join = reads_.demanded = reads_.begun + 1;
   if (seen_releases_ != parts_.catalog.release_changes()) review_releases();
-  if (seen_grants_ != parts_.leases.grants() && !registry_.all().empty()) review_databases();
+  if (seen_grants_ != parts_.leases.grants() && !registry_.all().empty()) {
+    seen_grants_ = parts_.leases.grants();
+    review_servers();
+  }
   if (next_deadline() <= parts_.context.now) read();
 }
 
@@ -132,14 +137,11 @@ void RegistryKeeper::review_releases() {
   }
 }
 
-void RegistryKeeper::review_databases() {
-  seen_grants_ = parts_.leases.grants();
-  for (const DurableShard& shard : parts_.table.shards()) {
-    if (!shard.serves()) continue;
-    std::uint64_t& latest = timelines_[shard.timeline.database];
-    latest = std::max(latest, shard.timeline.number);
-  }
+void RegistryKeeper::review_servers() {
+  servers_ = parts_.servers();
+  for (const DatabaseServer& one : servers_) fence_.raise(one.database, one.timeline);
   has_news_ = with_own_news(0) != registry_;
+  if (!has_news_ && !registry_.all().empty()) stored_servers_ = servers_;
 }
 
 // A member before 0.4.0 writes events without marks. No sweep ends while there is one.
@@ -154,7 +156,7 @@ Registry RegistryKeeper::with_own_news(std::int64_t now_ms) const {
                                  "receiver=" + key.first + " source=" + key.second +
                                      " error=the cluster has had 1023 subscriptions; reuse one");
   }
-  for (const auto& [database, number] : timelines_) next.note_timeline(database, number);
+  if (servers_ != stored_servers_) next.note_servers(servers_);
   for (const Subscription& one : next.all()) {
     const DurableShard* const first = one.removed ? nullptr : parts_.first_shard(one.source);
     if (first != nullptr) next.find_live(one.receiver, one.source)->note_epoch(first->epoch);
@@ -202,7 +204,7 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
 void RegistryKeeper::adopt(Registry registry) {
   if (registry != registry_) ++changes_;
   registry_ = std::move(registry);
-  has_news_ = with_own_news(0) != registry_;
+  review_servers();
   const bool is_used =
       !declared_.empty() || !std::ranges::all_of(registry_.all(), &Subscription::removed);
   next_poll_ = is_used ? parts_.context.now + kRegistryPoll : kNever;
@@ -217,7 +219,6 @@ void RegistryKeeper::write() {
   const auto attempt = std::make_shared<Attempt>();
   auto make = [this, attempt](std::int64_t now_ms,
                               std::uint64_t timeline) -> runtime::DocumentStore::Writes {
-    timelines_[parts_.link.database(0)->timeline().database] = timeline;
     // What was read before a failover may be lost, although its revision is the same.
     attempt->outdated = std::exchange(timeline_, timeline) != timeline;
     if (attempt->outdated) return {};

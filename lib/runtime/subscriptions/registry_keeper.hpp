@@ -1,6 +1,7 @@
 // Keeps this node's copy of the registry in step with the store, and stores what its hosts declare.
 #pragma once
 
+#include "core/subscription/timeline_fence.hpp"
 #include "runtime/durable/document_store.hpp"
 #include "runtime/subscriptions/parts.hpp"
 
@@ -19,11 +20,13 @@ class RegistryKeeper {
   // It runs again for each attempt, and changes nothing if it fails.
   using Edit = std::function<Status(Registry&, std::int64_t now_ms)>;  // by the store's clock
 
-  explicit RegistryKeeper(const Parts& parts);
+  RegistryKeeper(const Parts& parts, TimelineFence& fence);
 
   [[nodiscard]] const Registry& registry() const { return registry_; }
   // Counts the changes of the registry and of the declarations.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
+  // Whether this node has something to store in the registry, which may call for a sweep.
+  [[nodiscard]] bool has_news() const { return has_news_; }
   // That of the registry's database, as of this node's last attempt to write.
   [[nodiscard]] std::uint64_t timeline() const { return timeline_; }
   // By the latest running release that has the subscription; null if none runs.
@@ -58,7 +61,7 @@ class RegistryKeeper {
     return reads_.at_join != 0 && reads_.succeeded >= reads_.at_join;
   }
   void review_releases();
-  void review_databases();
+  void review_servers();
   [[nodiscard]] Registry with_own_news(std::int64_t now_ms) const;
   void confirm_unused();
   void read();
@@ -68,12 +71,14 @@ class RegistryKeeper {
   void end_changes(const Status& outcome);
 
   const Parts& parts_;
+  TimelineFence& fence_;
   runtime::DocumentStore store_;
   Registry registry_;
   std::uint64_t revision_ = 0, changes_ = 0;
   std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read
   std::map<Key, Declared> declared_;
-  std::map<std::uint64_t, std::uint64_t> timelines_;  // of this node's leases, by database
+  // Runs have no order, so a node stores what it sees only once. Two could otherwise take turns.
+  std::vector<DatabaseServer> servers_, stored_servers_;
   std::uint64_t seen_releases_ = 0, seen_grants_ = 0;
   struct {
     std::uint64_t demanded = 0, begun = 0, succeeded = 0, failed = 0, at_join = 0;

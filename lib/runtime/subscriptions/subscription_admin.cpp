@@ -1,7 +1,7 @@
 #include "runtime/subscriptions/subscription_admin.hpp"
 
 #include "runtime/subscriptions/lag_survey.hpp"
-#include "runtime/subscriptions/sweep.hpp"
+#include "runtime/subscriptions/lease_census.hpp"
 #include "wire/fields.hpp"
 
 namespace shardbus::subscription {
@@ -28,6 +28,11 @@ struct SubscriptionAdmin::Request {
           request.from_due = static_cast<std::int64_t>(in.uint());
           request.from_id = in.bytes(wire::kEntityIdBytesMax + 1);
         });
+      } else if (key == "timelines") {
+        for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
+          const std::uint64_t database = in.uint();
+          request.timelines[database] = in.uint();
+        }
       } else {
         return false;
       }
@@ -49,6 +54,7 @@ struct SubscriptionAdmin::Request {
   std::int64_t from_due = 0;
   std::string from_id;
   bool local = false;
+  TimelineFence::Timelines timelines;
 };
 
 void SubscriptionAdmin::on_call(std::string_view method, std::string_view payload,
@@ -61,11 +67,7 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
     return answer(to,
                   unused ? Status() : Status(Errc::not_ready, "read the list of subscriptions"));
   }
-  if (method == kSyncMethod) {
-    return keeper_.refresh([this, to, source = request->source](const Status& read) {
-      read ? Sweep::confirm_shards(parts_, source, to) : answer(to, read);
-    });
-  }
+  if (method == kSyncMethod) return sync(*request, to);
   if (method == "change_subscription") {
     const bool has_source = request->action == "skip" || request->action == "retry";
     return has_source ? unpark(*request, to) : change(*request, to);
@@ -77,6 +79,17 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
     return answer(to, {Errc::busy, "too many calls wait for the lag; ask less often"});
   listing.callers.push_back(to);
   list(listing);
+}
+
+void SubscriptionAdmin::sync(const Request& request, const ReplyAddress& to) {
+  for (const auto& [database, number] : request.timelines) fence_.raise(database, number);
+  keeper_.refresh([this, to, request](const Status& read) {
+    if (!read) return answer(to, read);
+    const std::vector<DurableShard*> shards = request.receiver.empty()
+                                                  ? parts_.source_shards(request.source)
+                                                  : parts_.served_shards(request.receiver);
+    LeaseCensus::confirm(parts_, shards, to);
+  });
 }
 
 void SubscriptionAdmin::list(Listing& listing) {
@@ -115,8 +128,8 @@ void SubscriptionAdmin::confirm(const Request& request, const ReplyAddress& to) 
   static constexpr std::string_view kYes = "\xc3", kNo = "\xc2";
   const Subscription* const one = keeper_.registry().find(request.receiver, request.source);
   const DurableShard* const first = parts_.first_shard(request.source);
-  const auto noted =
-      std::make_shared<bool>(one != nullptr && first != nullptr && one->epoch >= first->epoch);
+  const auto noted = std::make_shared<bool>(one != nullptr && first != nullptr &&
+                                            one->epoch >= first->epoch && !keeper_.has_news());
   const auto done = [this, to, noted] {
     parts_.entities.calls.answer(to, {Errc::ok, {}, *noted ? kYes : kNo});
   };

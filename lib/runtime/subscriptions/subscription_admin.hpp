@@ -8,7 +8,8 @@ namespace shardbus::subscription {
 // Every call gets one answer. Callers that wait together for the lag share a survey.
 class SubscriptionAdmin {
  public:
-  SubscriptionAdmin(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
+  SubscriptionAdmin(const Parts& parts, RegistryKeeper& keeper, TimelineFence& fence)
+      : parts_(parts), keeper_(keeper), fence_(fence) {}
 
   void on_call(std::string_view method, std::string_view payload, const ReplyAddress& to);
   // Renews `recent_lag` if that is due.
@@ -25,6 +26,7 @@ class SubscriptionAdmin {
   };
 
   void warn_of_missing_sources(const std::vector<Subscription>& own);
+  void sync(const Request& request, const ReplyAddress& to);
   void list(Listing& listing);
   void list_backlog(const Request& request, const ReplyAddress& to);
   void confirm(const Request& request, const ReplyAddress& to);
@@ -34,6 +36,7 @@ class SubscriptionAdmin {
 
   const Parts& parts_;
   RegistryKeeper& keeper_;
+  TimelineFence& fence_;
   Listing plain_, with_failures_{true};
   std::string recent_lag_ = "\x90";
   std::size_t open_pages_ = 0;

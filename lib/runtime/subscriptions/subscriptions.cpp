@@ -67,7 +67,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     const wire::Headers headers = wire::parse_headers(letter.message().headers);
     const std::optional<Delivery> delivery = Delivery::decode(headers.event);
     return delivery && letter.message().method != kControlMethod && record.loaded &&
-           !record.shard.diverges(headers) &&
+           !may_be_lost(record, headers) &&
            Cursors::continues(record, *delivery, work.turns.front()->number);
   }
 
@@ -84,7 +84,9 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     Cursors::on_started(record, delivery_of(*turn.letters.front()), turn.number);
   }
   bool advance_cursor(Record& record, const Letter& letter) override {
-    return cursors_.advance(record, delivery_of(letter));
+    const wire::Headers headers = wire::parse_headers(letter.message().headers);
+    return !may_be_lost(record, headers) &&
+           cursors_.advance(record, Delivery::decode(headers.event).value());
   }
 
   void step() override {
@@ -164,6 +166,11 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     return mark.has_value();
   }
 
+  [[nodiscard]] bool may_be_lost(const Record& record, const wire::Headers& headers) const {
+    const auto [database, number] = headers.timeline;
+    return record.shard.diverges(headers) || fence_.refuses(database, number);
+  }
+
   void wake(Record& record, bool was_written) {
     if (EntityPositions::of(record).marks.empty()) return;
     for (const Work& work : works_) {
@@ -176,7 +183,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     const wire::Headers headers = wire::parse_headers(letter.message().headers);
     const std::optional<Delivery> delivery = Delivery::decode(headers.event);
     if (!delivery) return OwnedReply{Errc::malformed, "the header `$event` cannot be read"};
-    if (record.shard.diverges(headers))
+    if (may_be_lost(record, headers))
       return OwnedReply{Errc::store_unavailable, "the database has failed over"};
     if (delivery->kind <= Delivery::Kind::probe)
       return cursors_.screen(record, *delivery, letter.message().method != kControlMethod);
@@ -257,10 +264,11 @@ class NodeSubscriptions final : public runtime::Subscriptions {
 
   const Parts parts_;
   const bool is_built_in_ = dynamic_cast<BacklogReader*>(&parts_.link.store()) != nullptr;
-  RegistryKeeper keeper_{parts_};
+  TimelineFence fence_;
+  RegistryKeeper keeper_{parts_, fence_};
   Marks marks_{parts_};
   Cursors cursors_{parts_.table};
-  SubscriptionAdmin admin_{parts_, keeper_};
+  SubscriptionAdmin admin_{parts_, keeper_, fence_};
   std::vector<Work> works_;  // as in the registry
   std::uint64_t reviewed_ = 0;
   Time next_review_ = kNever;

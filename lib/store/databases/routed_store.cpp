@@ -303,6 +303,20 @@ class RoutedStore final : public Store,
     in_turn<Page>(pools().numbers(), ask, std::move(merge));
   }
 
+  [[nodiscard]] std::vector<DatabaseServer> servers() const override {
+    std::vector<DatabaseServer> all;
+    for (const std::uint32_t number : pools().numbers()) {
+      DatabaseServer& server = all.emplace_back();
+      const std::shared_ptr<SessionStore> pool = pools().at(number);
+      const auto opened = std::dynamic_pointer_cast<ServerWitness>(pool);
+      if (opened == nullptr) continue;
+      for (const ServerMark& mark : opened->own_servers())
+        server = {mark.database, pool->timeline().number, mark.run};
+    }
+    if (all.size() == 1) all.clear();
+    return all;
+  }
+
   void summarize(Done<std::vector<TypeSummary>> done) override {
     summarize_all(routing_, std::move(done));
   }
