@@ -222,6 +222,9 @@ shardbus_seeds(taken_back_for_late_asks --sticky-workers --overload --versions
 # In this one a shard is stopped by force, and has an admitted call while it awaits its merge.
 shardbus_seeds(forced_before_merge --autopilot --seed 502927978710 --seeds 1)
 
+# In this one the store has two newer maps, in different families, and each is one change away.
+shardbus_seeds(two_stored_maps --slot-ids --splits --seed 850478787787 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

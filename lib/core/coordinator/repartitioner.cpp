@@ -82,14 +82,20 @@ void Repartitioner::on_answer(const PartitionAnswer& answer) {
     return learn(answer.type.map);
   }
   if (!change_ || answer.ticket != step_.ticket || change_->phase == Phase::publishing) return;
-  if (!answer.refusal.empty()) return end(Phase::failed, answer.refusal);
+  if (!answer.refusal.empty()) {
+    newest_stored_ = {};  // a failover may have lost it
+    return end(Phase::failed, answer.refusal);
+  }
   insert(step_.confirmed, answer.node);
   if (change_->phase == Phase::changing) learn(next_);
 }
 
 // The store grants no lease under an older map, and the node that was refused keeps asking.
-void Repartitioner::on_stored(const PartitionMap& map) {
-  if (map <= type_.map) return;
+// Each family has its own stored map, and the completions of two would call each other off.
+void Repartitioner::on_stored(const PartitionMap& reported) {
+  if (reported <= type_.map) return;
+  newest_stored_ = std::max(newest_stored_, reported);
+  const PartitionMap& map = newest_stored_;
   if (change_ && map == next_) {  // it may tell of the change before the owner does
     if (change_->phase == Phase::changing) learn(map);
     return;

@@ -82,7 +82,7 @@ class Repartitioner {
   };
 
   void start(PartitionMap next);
-  void on_stored(const PartitionMap& map);
+  void on_stored(const PartitionMap& reported);
   void finish_stored(const Round& round, const PartitionMap& map);
   void gather(const Round& round);
   [[nodiscard]] std::string objection(const Round& round) const;
@@ -97,6 +97,7 @@ class Repartitioner {
   std::uint64_t tried_version_ = 0;
   std::optional<MapChange> change_;
   PartitionMap next_;
+  PartitionMap newest_stored_;          // of those that members have found in the store
   std::optional<PartitionMap> stored_;  // of a change that was given up, until the next step
   Time finish_at_{};
   TableEntry shared_;  // of both shards, once it is ordered
