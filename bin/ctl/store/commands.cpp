@@ -66,24 +66,31 @@ void show_state(const Globals& globals, const StoreArguments& given) {
     print_progress("there are more events: use `events TYPE ID --all`");
 }
 
-void warn_of_gap(std::uint64_t after, std::uint64_t next) {
-  if (next <= after + 1) return;
-  print_progress("warning: the revisions " + std::to_string(after + 1) + " to " +
-                 std::to_string(next - 1) + " were trimmed or erased");
+std::string gap_warning(std::uint64_t after, std::uint64_t last) {
+  return "warning: the revisions " + std::to_string(after + 1) + " to " + std::to_string(last) +
+         " were trimmed or erased";
 }
 
-// `reached`: the entity's revision before the listing, unless more events follow or it is unknown.
-void warn_of_gaps(std::uint64_t after, const Json& events, std::optional<std::uint64_t> reached) {
-  if (events.empty() && reached && *reached < after) {
-    return print_progress("warning: the entity has revision " + std::to_string(*reached) +
-                          ", and not " + std::to_string(after) +
-                          "; check its id, and whether the database was restored");
-  }
+void warn_of_gaps(std::uint64_t after, const Json& events) {
   for (const Json& event : events) {
     const auto revision = event.at("revision").get<std::uint64_t>();
-    warn_of_gap(std::exchange(after, revision), revision);
+    if (revision > after + 1) print_progress(gap_warning(after, revision - 1));
+    after = revision;
   }
-  if (reached) warn_of_gap(after, *reached + 1);
+}
+
+// `query` has found no events. It is repeated, because some may have been committed since.
+void warn_of_missing_end(StoreReader& reader, const Json& key, const Json& query) {
+  const auto entity = reader.try_query("store_state", key);
+  if (!entity) return;
+  const auto revision = entity->at("revision").get<std::uint64_t>();
+  const auto after = query.at("after").get<std::uint64_t>();
+  if (revision < after) {
+    print_progress("warning: the entity has revision " + std::to_string(revision) + ", and not " +
+                   std::to_string(after) + "; check its id, and whether the database was restored");
+  } else if (revision > after && reader.query("store_events", query).empty()) {
+    print_progress(gap_warning(after, revision) + ", unless the type stores only states");
+  }
 }
 
 void show_events(const Globals& globals, const StoreArguments& given) {
@@ -91,13 +98,6 @@ void show_events(const Globals& globals, const StoreArguments& given) {
   StoreReader reader(globals, given.source);
   const Paging& paging = given.paging;
   Json events = Json::array(), next;
-  // Without a revision to continue from, the user has asked for whatever is stored.
-  const bool continues = paging.after > 0;
-  std::optional<std::uint64_t> reached;
-  if (continues) {
-    if (const auto entity = reader.try_query("store_state", query))
-      reached = entity->at("revision").get<std::uint64_t>();
-  }
   query["after"] = paging.after;
   while (true) {
     // Only an empty page is the last, so a full one is followed by a look for one more record.
@@ -110,7 +110,11 @@ void show_events(const Globals& globals, const StoreArguments& given) {
     for (Json& event : page) events.push_back(std::move(event));
   }
   if (events.empty()) reader.warn_if_unknown(given.type);
-  if (continues) warn_of_gaps(paging.after, events, next.is_null() ? reached : std::nullopt);
+  // Without a revision to continue from, the user has asked for whatever is stored.
+  if (paging.after > 0) {
+    warn_of_gaps(paging.after, events);
+    if (next.is_null()) warn_of_missing_end(reader, entity_key(given), query);
+  }
   print_page(globals, given.source, "events", std::move(events), next);
 }
 
