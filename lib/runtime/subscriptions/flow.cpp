@@ -373,7 +373,8 @@ void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view no
     mark.failure = Failure{revision, std::string(notice)};
   // A sweep has the mark forget how far the receiver is.
   const Progress& progress = lane->progress;
-  if (notice.empty() && progress.confirmed)
+  const bool starts_again = notice == "changed" || notice == "replayed";
+  if (!starts_again && progress.confirmed)
     mark.acknowledged = std::min(progress.cursor.at.revision, lane->record.committed_revision);
   Failure& failure = *mark.failure;
   std::string scratch;
