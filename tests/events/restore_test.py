@@ -175,6 +175,7 @@ def test_a_receiver_that_goes_back_to_the_start_of_a_replay_notices_later_losses
     wait_until(lambda: "revisions 3 to 5 were trimmed" in node.ctl("subscriptions").stdout,
                "the source is parked", TIMEOUT)
     assert kept(node, "late", "a") == ["1"]
+    assert await_row(node, "late", parked=1)["events"] == 4
 
 
 def test_a_sweep_reads_few_rows_without_statistics_and_in_a_former_copy(split):
@@ -217,7 +218,7 @@ def test_a_replay_without_notices_does_not_hide_a_later_restore_of_the_source(sp
     assert kept(node, "strict", "a") == ["1", "2", "3"]
 
 
-@pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.parametrize("nodes", [pytest.param(1, marks=pytest.mark.full), 3])
 def test_a_lost_event_is_not_applied_by_a_handler_that_outlasts_the_restore(split, nodes):
     node, began, may_end = split.node, threading.Event(), threading.Event()
 
@@ -262,7 +263,9 @@ def test_a_removed_source_is_noticed_by_a_receiver_that_was_away_during_the_rest
 
 
 @pytest.mark.parametrize(("restored", "lowers_timeline", "expected"), [
-    ("copy", False, [1]), ("copy", True, [1]), ("room", False, [1, "(changed 0)"])])
+    ("copy", False, [1]),
+    ("room", False, [1, "(changed 0)"]),
+    pytest.param("copy", True, [1], marks=pytest.mark.full)])
 def test_a_dump_that_is_loaded_while_no_node_runs_is_noticed(split, restored, lowers_timeline,
                                                              expected):
     node, url = split.node, split.urls["second"]
@@ -282,3 +285,63 @@ def test_a_dump_that_is_loaded_while_no_node_runs_is_noticed(split, restored, lo
     split.host(Room, archive("copy", "room", on_notice="note"))
     operate(node, "wait", "copy", "room")
     assert kept(node, "copy", "a") == list(map(str, expected))
+
+
+def test_a_restored_database_is_noticed_although_it_is_removed_before_a_node_starts(split):
+    node = split.node
+    split.move("copy")
+    split.back_up()
+    post(node.client.entity("room", "a"), 1)
+    await_row(node, "copy", state="running", sources=0)
+    assert node.stop() == 0
+    split.restore("second")
+    split.order("move", "copy", "--to", "first")
+    split.order("move", "copy", "--drop-source")
+    split.order("remove", "second")
+    node.start()
+    split.host(Room, archive("copy", "room", on_notice="note"))
+    operate(node, "wait", "copy", "room")
+    assert kept(node, "copy", "a") == ["1"]
+
+
+def test_a_wait_knows_of_a_restore_that_concerns_only_another_node(split):
+    node = split.node
+    node.cluster.worker(node.cluster.add("b"), [archive("late", "room")])
+    operate(node, "wait", "late", "room")
+    split.move("late")
+    split.back_up()
+    post(node.client.entity("room", "a"), 1)
+    await_row(node, "late", state="running", sources=0)
+    split.restore("second")
+    operate(node, "wait", "late", "room")
+    cursors = split.postgres.sql("SELECT count(*) FROM shardbus.reminders", split.urls["second"])
+    assert cursors == [["1"]]
+
+
+def test_a_wait_includes_the_notice_of_a_removed_source(split):
+    node, began, may_end = split.node, threading.Event(), threading.Event()
+
+    @shardbus.define("slow", shards=4)
+    class Slow(Archived):
+        @shardbus.subscribes("room", on_notice="note_slowly")
+        def record(self, item):
+            self.keep(item)
+
+        def note_slowly(self, notice: shardbus.SubscriptionNotice):
+            began.set()
+            assert may_end.wait(TIMEOUT)
+            self.note(notice)
+
+    split.host(Slow)
+    split.move("room")
+    split.back_up()
+    post(node.client.entity("room", "new"), 1)
+    await_kept(node, "slow", "new", [1])
+    split.restore("second")
+    assert began.wait(TIMEOUT)
+    await_row(node, "slow", state="running")
+    early = node.ctl("--timeout", "2s", "subscriptions", "wait", "slow", "room")
+    may_end.set()
+    assert early.returncode == 5, early.stdout + early.stderr
+    operate(node, "wait", "slow", "room")
+    assert kept(node, "slow", "new") == ["1", "(changed 0)"]

@@ -39,7 +39,8 @@ constexpr std::array<SubscriptionAction, 7> kSubscriptionActions{{
     {"pause", "Stop delivering. The events are kept.", "paused"},
     {"resume", "Deliver again after a pause.", "resumed"},
     {"retry", "Try a parked source again now.", "retrying the source in"},
-    {"skip", "Give up the event at which a source is parked.", "skipping the event in"},
+    {"skip", "Give up the event, or accept the loss, at which a source is parked.",
+     "going past the failure in"},
     {"replay", "Deliver all retained events again.", "replaying",
      "the receivers apply every retained event again, and only `on_notice` resets their states"},
     {"recheck", "Have each source ask its receiver what it lacks.", "rechecking"},
@@ -132,7 +133,9 @@ Revisions unacknowledged(Session& session, const SubscriptionArguments& given,
       const std::string id = source.at(0).dump();
       if (wanted && !wanted->contains(id)) continue;
       const std::uint64_t revision = wanted ? wanted->at(id) : source.at(1).get<std::uint64_t>();
-      if (source.at(2).get<std::uint64_t>() < revision) left[id] = revision;
+      // A source without a revision has its mark until the receiver knows that it was lost.
+      if (source.at(2).get<std::uint64_t>() < std::max<std::uint64_t>(revision, 1))
+        left[id] = revision;
     }
     request["from"] = page.at("next");
   } while (!request.at("from").is_null());

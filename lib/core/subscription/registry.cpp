@@ -136,11 +136,13 @@ bool Registry::declare(const std::string& receiver, const std::string& source,
 
 void Registry::note_servers(const std::vector<DatabaseServer>& servers) {
   if (all_.empty()) return;
-  bool changed = false;
+  // A database that has gone may have been restored before its shards were moved away.
+  const bool knows_all = std::ranges::count(servers, 0U, &DatabaseServer::run) == 0;
+  auto runs = knows_all ? decltype(runs_)() : runs_;
   for (const DatabaseServer& one : servers) {
-    if (one.run != 0) changed |= std::exchange(runs_[one.database], one.run) != one.run;
+    if (one.run != 0) runs[one.database] = one.run;
   }
-  if (changed) sweep_all();
+  if (std::exchange(runs_, runs) != runs) sweep_all();
 }
 
 void Registry::sweep_all() {

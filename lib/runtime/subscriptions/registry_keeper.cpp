@@ -85,6 +85,17 @@ void RegistryKeeper::refresh(Done done) {
   refreshes_.push_back(std::move(done));
 }
 
+void RegistryKeeper::reach_databases(const std::string& type, Done done) {
+  if (parts_.servers().empty()) return done({});
+  auto read = [this, then = std::move(done)](const Result<std::vector<BacklogRow>>& rows) {
+    review_servers();
+    then(rows ? Status() : rows.error());
+  };
+  dynamic_cast<BacklogReader&>(parts_.link.store())
+      .read_backlog({.type = type, .limit = 1, .every_entity = true},
+                    parts_.link.completions()->into_pass(std::move(read)));
+}
+
 void RegistryKeeper::change(Edit edit, Done done) {
   if (edits_.size() >= kWaitingMax)
     return done({Errc::busy, "too many subscriptions are being changed"});

@@ -37,6 +37,9 @@ class RegistryKeeper {
   void succeed(const RegistryKeeper& former);
   // `done` follows a read that begins after this call.
   void refresh(Done done);
+  // Calls each of several databases, so that this node knows their present servers. With only one,
+  // `done` runs at once.
+  void reach_databases(const std::string& type, Done done);
   // `done` gets ok once that is stored, and the members that answer have read it.
   void change(Edit edit, Done done);
 
@@ -77,8 +80,9 @@ class RegistryKeeper {
   std::uint64_t revision_ = 0, changes_ = 0;
   std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read
   std::map<Key, Declared> declared_;
+  std::vector<DatabaseServer> servers_;
   // Runs have no order, so a node stores what it sees only once. Two could otherwise take turns.
-  std::vector<DatabaseServer> servers_, stored_servers_;
+  std::optional<std::vector<DatabaseServer>> stored_servers_;
   std::uint64_t seen_releases_ = 0, seen_grants_ = 0;
   struct {
     std::uint64_t demanded = 0, begun = 0, succeeded = 0, failed = 0, at_join = 0;

@@ -73,7 +73,12 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
     return has_source ? unpark(*request, to) : change(*request, to);
   }
   if (method == "backlog") return list_backlog(*request, to);
-  if (method == "confirm_subscription") return confirm(*request, to);
+  if (method == "confirm_subscription") {
+    if (!parts_.has_first_shard(request->source)) return confirm(*request, to);
+    return keeper_.reach_databases(request->source, [this, request, to](const Status& reached) {
+      reached ? confirm(*request, to) : answer(to, reached);
+    });
+  }
   Listing& listing = method == "parked_sources" ? with_failures_ : plain_;
   if (listing.callers.size() >= kCallersMax)
     return answer(to, {Errc::busy, "too many calls wait for the lag; ask less often"});

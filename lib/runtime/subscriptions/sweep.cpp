@@ -8,8 +8,7 @@ void Sweep::step() {
   constexpr std::size_t kFailedMax = 1000;
   constexpr Duration kSaveEvery = std::chrono::seconds(10);
   if (next_deadline() > parts_.context.now) return;
-  // Any listing asks each database, which shows this node their present timelines.
-  if (stage_ == Stage::reach_databases) return read_page(sources_, &Sweep::on_reached);
+  if (stage_ == Stage::reach_databases) return reach_databases();
   if (stage_ == Stage::confirm_sources)
     return ask_members("source", subscription_.source, Stage::list_sources);
   if ((stage_ == Stage::listed && failed_.empty()) || saved_ + kSaveEvery <= parts_.context.now)
@@ -27,6 +26,15 @@ void Sweep::step() {
 void Sweep::back_off() {
   constexpr std::uint32_t kDoublingsMax = 8;
   not_before_ = parts_.context.now + milliseconds(10 << std::min(setbacks_++, kDoublingsMax));
+}
+
+void Sweep::reach_databases() {
+  ++open_;
+  keeper_.reach_databases(subscription_.source, [self = shared_from_this()](const Status& reached) {
+    --self->open_;
+    if (!reached) return self->back_off();
+    self->stage_ = Stage::confirm_sources;
+  });
 }
 
 void Sweep::ask_members(std::string_view role, const std::string& type, Stage next) {
@@ -78,7 +86,7 @@ void Sweep::read_page(BacklogQuery& query, void (Sweep::*take)(const Page&)) {
 
 void Sweep::on_sources(const Page& page) {
   if (!sources_.continue_after(page))
-    stage_ = has_several_databases() ? Stage::confirm_receivers : Stage::list_cursors;
+    stage_ = parts_.servers().empty() ? Stage::list_cursors : Stage::confirm_receivers;
   for (const BacklogRow& row : page) mark(row.id);
 }
 

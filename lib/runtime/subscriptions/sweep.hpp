@@ -35,10 +35,9 @@ class Sweep : public std::enable_shared_from_this<Sweep> {
     listed
   };
 
-  [[nodiscard]] bool has_several_databases() const { return !parts_.servers().empty(); }
+  void reach_databases();
   void ask_members(std::string_view role, const std::string& type, Stage next);
   void read_page(BacklogQuery& query, void (Sweep::*take)(const Page&));
-  void on_reached(const Page& /*page*/) { stage_ = Stage::confirm_sources; }
   void on_sources(const Page& page);
   void on_cursors(const Page& page);
   void mark(const std::string& id, Delivery::Kind kind = Delivery::Kind::mark);
@@ -49,7 +48,7 @@ class Sweep : public std::enable_shared_from_this<Sweep> {
   RegistryKeeper& keeper_;
   const Subscription subscription_;
   const std::uint64_t timeline_ = keeper_.timeline();  // a failover may lose marks
-  Stage stage_ = has_several_databases() ? Stage::reach_databases : Stage::confirm_sources;
+  Stage stage_ = Stage::reach_databases;
   LeaseCensus census_;
   // Both ask for their next page. An erased source may still owe its notice, so it is listed too.
   BacklogQuery sources_{.type = subscription_.source,
