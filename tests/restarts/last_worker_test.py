@@ -200,7 +200,8 @@ def test_a_restarted_worker_gets_the_rest():
     assert site.seen == site.sent
 
 
-def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began():
+@pytest.mark.parametrize("stops_early", [False, True])
+def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began(stops_early):
     with Postgres() as server, Backlog("--store", server.url, declare=shardbus.define) as site:
         a, b = site.start("a", "b")
         site.filled.set()
@@ -212,8 +213,15 @@ def test_a_new_worker_gets_those_that_had_no_host_when_the_stop_began():
             slow.tell("take", {"number": number})
         a.client.flush(PATIENCE)
         site.stop_a()
+        site.pause = 0.2 if stops_early else 0
         worker = site.worker(b, site.classes)
         assert a.wait_ended() == 0
+        if stops_early:  # The tells that it has no time for wait for its successor.
+            worker.stop(5)
+            assert len(site.seen) < len(site.sent)
+            site.pause = 0
+            worker = site.worker(b, site.classes)
+            wait_until(lambda: len(site.seen) >= len(site.sent), "the successor has them", PATIENCE)
         assert worker.stop(PATIENCE).clean
     assert site.seen == site.sent
 
