@@ -345,3 +345,29 @@ def test_a_wait_includes_the_notice_of_a_removed_source(split):
     assert early.returncode == 5, early.stdout + early.stderr
     operate(node, "wait", "slow", "room")
     assert kept(node, "slow", "new") == ["1", "(changed 0)"]
+
+
+@pytest.mark.full
+def test_each_of_many_removed_sources_is_noticed_once_although_the_sweep_is_interrupted(split):
+    def ask_all(name, method, payload=None):
+        for first in range(0, 20_000, 500):
+            asks = [node.client.entity(name, str(number)).ask_future(method, payload, TIMEOUT)
+                    for number in range(first, first + 500)]
+            yield from (ask.result() for ask in asks)
+
+    def catch_up():
+        wait_until(lambda: node.ctl("subscriptions", "wait", "copy", "room").returncode == 0,
+                   "the copies catch up", 5 * TIMEOUT)
+
+    node = split.node
+    split.move("room")
+    split.back_up()
+    assert set(ask_all("room", "post", {"texts": ["lost"]})) == {1}
+    catch_up()
+    split.restore("second")
+    await_kept(node, "copy", "0", ["lost", "(changed 0)"])
+    node.kill()
+    node.start()
+    split.host(Room, archive("copy", "room", on_notice="note"))
+    catch_up()
+    assert set(map(tuple, ask_all("copy", "texts"))) == {("lost", "(changed 0)")}
