@@ -225,6 +225,9 @@ shardbus_seeds(forced_before_merge --autopilot --seed 502927978710 --seeds 1)
 # In this one the store has two newer maps, in different families, and each is one change away.
 shardbus_seeds(two_stored_maps --slot-ids --splits --seed 850478787787 --seeds 1)
 
+# In this one a last node has closed its link to a newcomer, which then becomes a member.
+shardbus_seeds(member_after_done --sticky-workers --worker-slots --seed 521035545632 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

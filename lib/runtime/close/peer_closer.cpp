@@ -50,6 +50,8 @@ bool PeerCloser::drain(bool left) {
       all &= left ? older_.has_finished(node) : links_.is_ready(node);
       continue;
     }
+    // It has acknowledged DONE, perhaps while it was still joining, so no FIN will follow.
+    if (links_.at(node).parted()) continue;
     Peer& peer = peers_[node];
     peer.ours.drain();
     if (peer.ours.step() != CloseStep::drain) continue;
