@@ -40,10 +40,15 @@ class Site(Cluster):
         return a
 
     def received(self, entity):
+        def read():
+            reply = a.client.entity("revisions", entity).ask_future("get", timeout=TIMEOUT)
+            return not isinstance(reply.exception(), shardbus.StoreUnavailable) and reply
+
         a = self["a"]
         with shardbus.Worker(a.address, [Revisions]):
             a.ctl_json("subscriptions", "wait", "revisions", "counter", "--timeout", f"{TIMEOUT}s")
-            return a.client.entity("revisions", entity).ask("get", timeout=TIMEOUT)
+            # With nothing to deliver, that can end before the receiver's shard has its lease.
+            return wait_until(read, "the receiver's shard is served", TIMEOUT).result()
 
     def allow_first(self, allowed):
         name = self.url.rpartition("/")[2].partition("?")[0]
