@@ -14,13 +14,21 @@ using shardbus::Errc;
 using shardbus::Status;
 using std::chrono::milliseconds;
 
-struct TextChecker : msgpack::null_visitor {
-  bool visit_str(const char* text, std::uint32_t size) {
-    is_valid = shardbus_tools::is_utf8({text, size});
-    return is_valid;
-  }
+// It stops at the first part that some readers would refuse.
+struct MessageChecker : msgpack::null_visitor {
+  static constexpr int kDepthMax = 32;
 
-  bool is_valid = true;
+  bool visit_str(const char* text, std::uint32_t size) {
+    is_utf8 = shardbus_tools::is_utf8({text, size});
+    return is_utf8;
+  }
+  bool start_array(std::uint32_t /*items*/) { return ++depth <= kDepthMax; }
+  bool start_map(std::uint32_t /*pairs*/) { return ++depth <= kDepthMax; }
+  bool end_array() { return depth-- > 0; }
+  bool end_map() { return depth-- > 0; }
+
+  bool is_utf8 = true;
+  int depth = 0;
 };
 
 // One message that a follower cannot read would stop them all. A handler's `too_large` would reach
@@ -33,11 +41,13 @@ Status check_message(std::string_view message) {
   }
   if (message.starts_with(shardbus::detail::kPatchMarker))
     return {Errc::invalid_argument, "an array that begins with \"$patch\" is reserved; wrap it"};
-  TextChecker texts;
+  MessageChecker checker;
   std::size_t end = 0;
-  if (msgpack::parse(message.data(), message.size(), end, texts) && end == message.size())
+  if (msgpack::parse(message.data(), message.size(), end, checker) && end == message.size())
     return {};
-  if (!texts.is_valid)
+  if (checker.depth > MessageChecker::kDepthMax)
+    return {Errc::invalid_argument, "the message has more than 32 levels; pack it as bytes"};
+  if (!checker.is_utf8)
     return {Errc::decode_failed, "a text in the message is not UTF-8; pack it as bytes"};
   return {Errc::decode_failed, "the message is not one MessagePack value; pack it first"};
 }
@@ -119,12 +129,31 @@ class Topic final : public shardbus::Entity {
     return revision - std::min(revision, static_cast<std::uint64_t>(retention_.events));
   }
 
+  [[nodiscard]] std::int64_t period_end(std::int64_t now) const {
+    return now + 1 + retention_.age.count() / kPeriods;
+  }
+
+  // The stored periods may be from a longer age, or be missing because there was none. Returns
+  // whether they have changed.
+  bool fit_periods(std::uint64_t revision, std::int64_t now) {
+    if (retention_.age.count() == 0) return false;
+    std::vector<Period>& periods = state_.periods;
+    if (periods.empty() && revision > state_.trimmed) {
+      periods.push_back({state_.trimmed, period_end(now)});
+      return true;
+    }
+    if (periods.empty() || periods.back().end_ms <= period_end(now)) return false;
+    for (Period& one : periods) one.end_ms = std::min(one.end_ms, period_end(now));
+    return true;
+  }
+
   void on_published(const Context& context, std::uint64_t before) {
     const std::int64_t now = now_ms(context);
+    if (fit_periods(before, now)) remind_of_age(context);
     if (retention_.age.count() == 0) {
       state_.periods.clear();
     } else if (state_.periods.empty() || state_.periods.back().end_ms <= now) {
-      state_.periods.push_back({before, now + 1 + retention_.age.count() / kPeriods});
+      state_.periods.push_back({before, period_end(now)});
       remind_of_age(context);
     }
     const std::uint64_t wanted = beyond_count(context.revision());
@@ -137,6 +166,7 @@ class Topic final : public shardbus::Entity {
   void trim(const Context& context, std::uint32_t repeats) {
     std::vector<Period>& periods = state_.periods;
     const std::int64_t now = now_ms(context);
+    if (fit_periods(context.revision(), now)) context.snapshot();
     const auto kept = std::ranges::find_if(periods, [&](const Period& one) {
       return retention_.age.count() == 0 || one.end_ms + retention_.age.count() > now;
     });

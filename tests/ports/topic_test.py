@@ -1,6 +1,7 @@
 """The built-in type `topic`."""
 
 import concurrent.futures
+import json
 
 import msgpack
 import pytest
@@ -69,6 +70,31 @@ def test_an_oversized_publish_is_the_callers_mistake(cluster):
     node = cluster.add("a", *flags())
     with pytest.raises(shardbus.InvalidArgument, match="publish at most 1043712"):
         node.client.entity("topic", "news").ask("publish", bytes(1_043_708), TIMEOUT)
+
+
+def test_a_message_is_nested_only_as_deeply_as_all_readers_take(cluster):
+    node = cluster.add("a", *flags())
+    message = 0
+    for _ in range(16):
+        message = [{"in": message}]
+    with pytest.raises(shardbus.InvalidArgument, match="more than 32 levels"):
+        node.client.entity("topic", "news").ask("publish", [message], TIMEOUT)
+    publish(node, message)
+    shown = node.ctl("events", "topic", "news", "--follow", "--after", "0", "--count", "1")
+    assert json.loads(shown.stdout)["event"] == message, shown.stderr
+
+
+@pytest.mark.parametrize(("former", "first_use"), [("168h", "publish"), ("168h", "trim"),
+                                                   ("0ms", "trim")])
+def test_a_shorter_age_applies_from_the_next_use(cluster, tmp_path, former, first_use):
+    store = f"sqlite:{tmp_path}/db"
+    node = cluster.add("a", *flags(store), "--topic-keep-age", former)
+    publish(node, 1)
+    assert node.stop() == 0
+    node = cluster.add("b", *flags(store), "--topic-keep-age", "500ms")
+    node.ask("topic", "news", first_use)
+    news = node.client.entity("topic", "news")
+    wait_until(lambda: not news.history(after="oldest", timeout=TIMEOUT))
 
 
 def test_an_idle_topic_loses_each_message_at_its_age(cluster):

@@ -19,7 +19,11 @@ void follow_entity(const Globals& globals, const std::string& type, const std::s
     }
     if (!one) fail(one.error());
     const auto event = msgpack_to_json(one->event);
-    if (!event) fail(event.error());
+    if (!event) {
+      const std::string revision = std::to_string(one->revision);
+      fail({event.error().code(), "revision " + revision + " cannot be shown (" +
+                                      event.error().text() + "); go on with --after " + revision});
+    }
     print_json({{"revision", one->revision},
                 {"event", *event},
                 {"cursor", one->cursor},
