@@ -7,9 +7,9 @@ import sys
 import msgpack
 import pytest
 import zmq
-from daemons import SOURCE, free_port
+from daemons import SOURCE, ctl_json, free_port
 from keyed import reload
-from plain import curve, flags, push, stored, values
+from plain import ANY, TIMEOUT, curve, flags, push, stored, values
 from waiting import wait_until
 
 
@@ -76,12 +76,12 @@ def test_a_lost_lease_begins_another_run(cluster, sockets, postgres):
     assert reader.values(1) == [1]
 
 
-def manuals_subscriber(node):
+def manuals_subscriber(node, pub=None, ready=True):
     page = (SOURCE / "lib/docs/frontend/plain-sockets.md").read_text()
     (program,) = (one for one in re.findall(r"```python\n(.*?)```", page, re.S) if "history" in one)
     program = program.replace("tcp://127.0.0.1:7400", node.address)
-    program = program.replace("tcp://127.0.0.1:7404", node.daemon.fields["pub"])
-    return node.cluster.spawn(sys.executable, "-uc", program)
+    program = program.replace("tcp://127.0.0.1:7404", pub or node.daemon.fields["pub"])
+    return node.cluster.spawn(sys.executable, "-uc", program, ready=ready)
 
 
 def test_the_manuals_subscriber_outlasts_the_expiry_of_what_it_has_read(cluster, sockets):
@@ -115,6 +115,33 @@ def test_the_manuals_subscriber_repairs_what_a_kill_has_cost(cluster, tmp_path):
     node.ask("topic", "news", "publish", "missed")
     reader.send(signal.SIGCONT)
     assert [*shown, reader.line()] == values(node) == ["before", "live", "missed"]
+
+
+@pytest.mark.parametrize("sent", [(2, 3), (3,)])
+def test_the_manuals_subscriber_notices_lost_commits_before_a_heartbeat(cluster, sockets, postgres,
+                                                                        tmp_path, sent):
+    url, backup = postgres.new_database(), str(tmp_path / "kept.sbb")
+    node = cluster.add("a", *flags(url), listen=f"tcp://127.0.0.1:{free_port()}")
+    with sockets.context.socket(zmq.XPUB) as port:  # it stands in for the node's
+        port.rcvtimeo, port.linger = TIMEOUT * 1000, 0
+        port.bind(ANY)
+        reader = manuals_subscriber(node, port.last_endpoint.decode(), ready=False)
+        assert {port.recv(), port.recv()} == {b"\x01topic/news/", b"\x01$heartbeat/topic/"}
+        for text in ("kept", "lost"):
+            count = node.ask("topic", "news", "publish", text)
+            port.send_multipart([b"$heartbeat/topic/", b"run", msgpack.packb(count)])
+            assert reader.line() == text
+            if text == "kept":
+                ctl_json("store", "backup", backup, "--store", url)
+        assert node.stop() == 0
+        postgres.sql("DROP SCHEMA shardbus CASCADE", url)
+        ctl_json("store", "restore", backup, "--store", url)
+        node.start()
+        assert [node.ask("topic", "news", "publish", text) for text in ("new", "next")] == [2, 3]
+        for one in node.client.entity("topic", "news").history(after=0, timeout=TIMEOUT):
+            if one.revision in sent:
+                port.send_multipart([b"topic/news/", one.cursor.encode(), msgpack.packb(one.event)])
+        reader.wait_for_log("HistoryChanged")
 
 
 def test_a_key_must_be_allowed_to_follow_every_type(keys, sockets):
