@@ -54,10 +54,10 @@ class _NextEvent(NextValue):
 
     def take(self, timeout: float | None) -> Any:
         with self._lock:
-            events = super().take(timeout)
-            first = events.pop()
-            self._value = events or None
-        return first
+            # The rest stays in place, where an exception from a signal handler cannot drop it.
+            if self._error is None and self._value is not None and len(self._value) > 1:
+                return self._value.pop()
+            return super().take(timeout)[0]
 
 
 class _NextPage(NextValue):
