@@ -88,8 +88,10 @@ void warn_of_missing_end(StoreReader& reader, const Json& key, const Json& query
   if (revision < after) {
     print_progress("warning: the entity has revision " + std::to_string(revision) + ", and not " +
                    std::to_string(after) + "; check its id, and whether the database was restored");
-  } else if (revision > after && reader.query("store_events", query).empty()) {
-    print_progress(gap_warning(after, revision) + ", unless the type stores only states");
+  } else if (revision > after) {
+    const auto events = reader.try_query("store_events", query);
+    if (events && events->empty())
+      print_progress(gap_warning(after, revision) + ", unless the type stores only states");
   }
 }
 

@@ -160,7 +160,10 @@ struct CatchUp {
       remedy = row.at("state") == "paused" ? "resume it"
                                            : "see `shardbusctl subscriptions`, or raise --timeout";
       if (runs && row.at("parked") != 0) remedy = "`shardbusctl subscriptions` says why they are";
-      if (!runs && row.at("state") == "running") why = "the first shard of its source has no lease";
+      if (!runs && row.at("state") == "running") {
+        why = "the owner of its source's first shard has not confirmed that it runs";
+        remedy = "check that shard's lease and the databases, or raise --timeout";
+      }
     }
     return std::nullopt;
   }

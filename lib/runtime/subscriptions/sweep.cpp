@@ -1,8 +1,15 @@
 #include "runtime/subscriptions/sweep.hpp"
 
+#include <bit>
+
 #include "wire/fields.hpp"
 
 namespace shardbus::subscription {
+namespace {
+
+constexpr std::uint32_t kQuietSetbacks = 8;
+
+}  // namespace
 
 void Sweep::step() {
   constexpr std::size_t kFailedMax = 1000;
@@ -28,11 +35,19 @@ void Sweep::back_off() {
   not_before_ = parts_.context.now + milliseconds(10 << std::min(setbacks_++, kDoublingsMax));
 }
 
+// Most setbacks pass within seconds, and some last for as long as a type has no host.
+void Sweep::stall(const std::string& why) {
+  back_off();
+  if (setbacks_ < kQuietSetbacks || !std::has_single_bit(setbacks_)) return;
+  parts_.context.listener->log(LogLevel::warn, "subscription.stalled",
+                               subscription_.label() + " error=" + why);
+}
+
 void Sweep::reach_databases() {
   ++open_;
   keeper_.reach_databases(subscription_.source, [self = shared_from_this()](const Status& reached) {
     --self->open_;
-    if (!reached) return self->back_off();
+    if (!reached) return self->stall(reached.message());
     self->stage_ = Stage::confirm_sources;
   });
 }
@@ -53,17 +68,20 @@ void Sweep::ask_members(std::string_view role, const std::string& type, Stage ne
   ++open_;
   const auto self = shared_from_this();
   // With several databases, any member may later serve a shard without reading the registry again.
-  const auto unread = std::make_shared<bool>(false);
+  const auto unread = std::make_shared<Status>();
   parts_.ask_members(
       kSyncMethod, request,
       [self, unread](const ReplyView& reply) {
         const bool lacks_store = reply.error == Errc::config_mismatch;
-        *unread |= !reply.ok() && !lacks_store && self->parts_.link.databases() != nullptr;
+        if (!reply.ok() && !lacks_store && self->parts_.link.databases() != nullptr)
+          *unread = reply.status();
         if (reply.ok()) self->census_.note(reply.payload);
       },
-      [self, unread, next] {
+      [self, unread, type, next] {
         --self->open_;
-        if (*unread || !self->census_.is_complete()) return self->back_off();
+        if (!*unread) return self->stall("a member cannot read the list: " + unread->message());
+        if (!self->census_.is_complete())
+          return self->stall("no node confirms some leases of " + type + "; check its hosts");
         self->census_ = {};
         self->stage_ = next;
       });
@@ -76,7 +94,7 @@ void Sweep::read_page(BacklogQuery& query, void (Sweep::*take)(const Page&)) {
   auto read = [this, alive = weak_from_this(), take](const Result<Page>& page) {
     if (alive.expired()) return;
     --open_;
-    if (!page) return back_off();
+    if (!page) return stall(page.error().message());
     setbacks_ = 0;
     (this->*take)(*page);
   };
@@ -103,7 +121,6 @@ void Sweep::on_cursors(const Page& page) {
 }
 
 void Sweep::mark(const std::string& id, Delivery::Kind kind) {
-  constexpr std::uint32_t kQuietSetbacks = 8;
   ++open_;
   auto answered = [this, alive = weak_from_this(), id](const ReplyView& reply) {
     if (alive.expired()) return;
@@ -136,7 +153,7 @@ void Sweep::save() {
   };
   keeper_.change(std::move(note), [self](const Status& outcome) {
     --self->open_;
-    if (!outcome) self->back_off();
+    if (!outcome) self->stall(outcome.message());
   });
 }
 

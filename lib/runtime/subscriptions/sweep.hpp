@@ -43,6 +43,7 @@ class Sweep : public std::enable_shared_from_this<Sweep> {
   void mark(const std::string& id, Delivery::Kind kind = Delivery::Kind::mark);
   void save();
   void back_off();
+  void stall(const std::string& why);
 
   const Parts& parts_;
   RegistryKeeper& keeper_;
