@@ -1,11 +1,12 @@
 """Subscriptions when one of two databases is restored from a backup."""
 
+import json
 import subprocess
 import threading
 
 import pytest
 import shardbus
-from archives import Archived, archive, await_kept, await_row, kept, operate
+from archives import Archived, archive, await_kept, await_row, broken, kept, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
 from postgres import program
@@ -66,6 +67,19 @@ def post_once(room, *texts):
             return None
 
     wait_until(posted, "the room is back", TIMEOUT)
+
+
+def skip_lost(node, name, entity, applied):
+    def failure():
+        rows = node.ctl("--json", "subscriptions")
+        return rows.returncode == 0 and next(
+            (one for row in json.loads(rows.stdout)["subscriptions"] for one in row["failures"]
+             if row["receiver"] == name and one["error"].startswith("history_changed")), None)
+
+    found = wait_until(failure, f"{name} is parked at a loss", TIMEOUT)
+    assert f"has applied revision {applied}," in found["error"]
+    operate(node, "skip", name, "room", entity, found["revision"])
+    operate(node, "wait", name, "room")
 
 
 def test_a_source_that_goes_back_to_before_its_erase_is_noticed(split):
@@ -216,6 +230,45 @@ def test_a_replay_without_notices_does_not_hide_a_later_restore_of_the_source(sp
     split.restore("second")
     wait_until(lambda: "history_changed" in node.ctl("subscriptions").stdout, "it parks", TIMEOUT)
     assert kept(node, "strict", "a") == ["1", "2", "3"]
+
+
+@pytest.mark.parametrize("later", ["", "wxyz"])
+def test_a_replay_without_notices_does_not_hide_an_earlier_restore_of_the_source(split, later):
+    node, room = split.node, split.node.client.entity("room", "a")
+    split.subscribe("strict", "room")
+    split.move("room")
+    post(room, 1)
+    split.back_up()
+    post(room, 2, 3)
+    await_kept(node, "strict", "a", [1, 2, 3])
+    operate(node, "pause", "strict", "room")
+    split.restore("second")
+    post_once(room, *later)
+    operate(node, "replay", "strict", "room", "--yes")
+    operate(node, "resume", "strict", "room")
+    skip_lost(node, "strict", "a", 3)
+    assert kept(node, "strict", "a") == ["1", "2", "3", "1", *later]
+
+
+@pytest.mark.parametrize("older", [["1"], []])
+def test_a_restore_of_the_source_is_noticed_during_a_replay_without_notices(split, older):
+    node, room = split.node, split.node.client.entity("room", "a")
+    split.subscribe("strict", "room")
+    split.move("room")
+    post(room, *older)
+    split.back_up()
+    post(room, "stuck", 3)
+    await_kept(node, "strict", "a", [*older, "stuck", 3])
+    broken.add("stuck")
+    try:
+        operate(node, "replay", "strict", "room", "--yes")
+        await_row(node, "strict", parked=1)
+        split.restore("second")
+        skip_lost(node, "strict", "a", len(older) + 2)
+    finally:
+        broken.clear()
+    post_once(room, "new")
+    await_kept(node, "strict", "a", [*older, "stuck", 3, *older, "new"])
 
 
 @pytest.mark.parametrize("nodes", [pytest.param(1, marks=pytest.mark.full), 3])

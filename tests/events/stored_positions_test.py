@@ -15,6 +15,7 @@ from waiting import wait_until
 
 FIXTURE = pathlib.Path(__file__).with_name("fixtures") / "subscriptions-1.sbb"
 Copy = archive("copy", "brief", on_notice="note")
+Late = archive("late", "room", after="now")
 
 
 def back_up_a_backlog(folder):
@@ -44,6 +45,35 @@ def test_a_restored_backup_continues_where_it_was(tmp_path, postgres, fresh):
         operate(node, "resume", "copy", "brief")
         await_kept(node, "copy", "parked", [1, "bad", 3])
         await_kept(node, "copy", "erased", [1, 2, 3, "(erased 4)"])
+
+
+def back_up_a_replay(folder):
+    """The fixture with an origin and a high-water mark was written by this."""
+    url = f"sqlite:{folder}/db"
+    with serving(url) as node:
+        room = node.client.entity("room", "a")
+        post(room, "unwanted")
+        with shardbus.Worker(node.address, [Late]):
+            operate(node, "wait", "late", "room")
+            post(room, 2, "bad", 4)
+            operate(node, "wait", "late", "room")
+            broken.add("bad")
+            operate(node, "replay", "late", "room", "--yes")
+            await_row(node, "late", parked=1)
+            ctl_json("store", "backup", f"{folder}/new.sbb", "--store", url)
+    broken.clear()
+    return folder / "new.sbb"
+
+
+@pytest.mark.parametrize("fresh", [True, False], ids=["to PostgreSQL", "format 1"])
+def test_a_restored_backup_continues_its_replay(tmp_path, postgres, fresh):
+    url = postgres.new_database() if fresh else f"sqlite:{tmp_path}/restored"
+    backup = back_up_a_replay(tmp_path) if fresh else FIXTURE.with_name("replay-1.sbb")
+    ctl_json("store", "restore", str(backup), "--store", url)
+    with serving(url) as node, shardbus.Worker(node.address, [Late]):
+        await_kept(node, "late", "a", [2, "bad", 4] * 2)
+        operate(node, "replay", "late", "room", "--yes")
+        await_kept(node, "late", "a", [2, "bad", 4] * 3)
 
 
 def test_a_refused_row_parks_only_its_own_source(postgres):

@@ -42,23 +42,27 @@ class Planner {
     if (progress_.check == Check::reading) return finish_check();
     if (progress_.rewinds) return rewind();
     if (!cursor_.has_begun()) return begin();
-    if (cursor_.generation < source_.subscription.generation) return replay();
-    if (reached_ > source_.committed) return reset();
+    const bool replays = cursor_.generation < source_.subscription.generation;
+    if (replays && !spec_.on_notice.empty()) return restart(Cursor().at);
+    if (cursor_.furthest().revision > source_.committed) return reset();
     const bool has_own = has_own_event();
     if (has_own) {
       const Position own = Position::of(events_.front());
       if (progress_.confirmed && own != cursor_.at) return reset();
       cursor_.at = own;
       events_.erase(events_.begin());
-    } else if (progress_.confirmed && cursor_.at.time_ms != 0 && progress_.check != Check::fits) {
+    }
+    if (needs_check(has_own)) {
       if (progress_.check == Check::differs) return reset();
       progress_.check = Check::reading;
       return {};
     }
+    // A replay passes over what is trimmed, so a loss has to be accepted before it.
+    if (!has_own && last_missing() > last_kept() && may_be_trimmed()) return expire();
+    if (replays) return begin_rewind();
     if (last_missing() == reached_) return continue_at_next();
     // Trimming leaves no holes. A read may end inside one, so only its first revision is certain.
-    if (has_own) return jump(in_hole(reached_ + 1), "erased");
-    return may_be_trimmed() ? expire() : jump(in_hole(last_missing()), "erased");
+    return jump(in_hole(has_own ? reached_ + 1 : last_missing()), "erased");
   }
 
   // A receiver that has begun without an origin did so while it wanted every event. If it loses its
@@ -72,12 +76,21 @@ class Planner {
   [[nodiscard]] bool has_own_event() const {
     return !events_.empty() && events_.front().revision == reached_;
   }
-  // A revision without an event. It keeps the epoch and time of the receiver's last one.
+  [[nodiscard]] bool needs_check(bool has_own) const {
+    return (!has_own || cursor_.is_repeating()) && progress_.confirmed &&
+           cursor_.furthest().time_ms != 0 && progress_.check != Check::fits;
+  }
+  // A revision without an event. It keeps the epoch and time of the receiver's last one before it.
   [[nodiscard]] Position in_hole(std::uint64_t revision) const {
-    return {Position::Kind::revision, revision, cursor_.at.epoch, cursor_.at.time_ms};
+    const Position& last = revision < cursor_.furthest().revision ? cursor_.at : cursor_.furthest();
+    return {Position::Kind::revision, revision, last.epoch, last.time_ms};
   }
   [[nodiscard]] std::uint64_t last_missing() const {
     return events_.empty() ? source_.committed : events_.front().revision - 1;
+  }
+  // Without notices, a receiver does not lack the events that it is only being given again.
+  [[nodiscard]] std::uint64_t last_kept() const {
+    return spec_.on_notice.empty() ? cursor_.furthest().revision : reached_;
   }
   // A hole that the mark cannot explain is from a release that knows no marks. A snapshot says
   // nothing about the events before an erase.
@@ -92,14 +105,20 @@ class Planner {
     return failure && failure->skips && failure->revision == reached_ + 1 &&
            failure->notice == notice;
   }
-  [[nodiscard]] Plan make(Plan::Kind kind, const Position& to = {}) const {
-    const std::uint64_t generation = std::max(cursor_.generation, source_.subscription.generation);
-    return {kind, true, reached_ + 1, {to, generation, cursor_.resets}};
+  // A receiver that has not begun has nothing to replay.
+  [[nodiscard]] Plan make(Plan::Kind kind) const {
+    Plan plan{kind, true, reached_ + 1, cursor_};
+    if (!cursor_.has_begun()) plan.to.generation = latest_generation();
+    return plan;
+  }
+  [[nodiscard]] std::uint64_t latest_generation() const {
+    return std::max(cursor_.generation, source_.subscription.generation);
   }
 
   // With an `error`, the receiver or an operator has to accept it.
   [[nodiscard]] Plan jump(const Position& to, std::string_view notice, Status error = {}) const {
-    Plan plan = make(Plan::Kind::jump, to);
+    Plan plan = make(Plan::Kind::jump);
+    plan.to = plan.to.moved_to(to);
     if (is_skipped(notice)) return plan;
     plan.notice = notice;
     if (!error && (notice.empty() || spec_.on_notice.empty())) plan.kind = Plan::Kind::park;
@@ -119,6 +138,7 @@ class Planner {
     search.done = found != events_.end() || events_.empty();
     if (found != events_.end()) {
       search.highest = found->revision;
+      search.found = Position::of(*found);
     } else {
       search.highest = events_.empty() ? 0 : events_.back().revision - 1;
     }
@@ -128,8 +148,9 @@ class Planner {
   // Trimming removes the oldest events first. So the last one up to the cursor is the receiver's,
   // unless all are gone or the database has gone back in time.
   Plan finish_check() {
-    const bool fits = events_.empty() || (events_.front().epoch == cursor_.at.epoch &&
-                                          events_.front().time_ms == cursor_.at.time_ms);
+    const Position& last = cursor_.furthest();
+    const bool fits = events_.empty() || (events_.front().epoch == last.epoch &&
+                                          events_.front().time_ms == last.time_ms);
     progress_.check = fits ? Check::fits : Check::differs;
     return {};
   }
@@ -183,40 +204,43 @@ class Planner {
                      (has_had_events() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
   }
 
-  // Without notices, a replay passes over what is trimmed. So a loss has to be accepted before it.
-  Plan replay() {
-    if (!spec_.on_notice.empty()) return jump(Cursor().at, "replayed");
-    if (has_own_event() || last_missing() <= reached_ || !may_be_trimmed()) {
-      progress_.rewinds = true;
-      return spec_.after == After::now ? search_for_now() : Plan();
-    }
-    Plan plan = expire();
-    plan.to.generation = cursor_.generation;
+  [[nodiscard]] Plan restart(const Position& to) const {
+    Plan plan = jump(to, "replayed");
+    plan.to.generation = latest_generation();
     return plan;
   }
 
-  // The receiver keeps what it has, so its cursor goes back only as far as events can be repeated.
+  Plan begin_rewind() {
+    progress_.rewinds = true;
+    return spec_.after == After::now ? search_for_now() : Plan();
+  }
+
+  // Without notices the receiver keeps what it has, so its cursor goes back only as far as events
+  // can be repeated.
   [[nodiscard]] Plan rewind() const {
     const bool repeats = last_missing() < cursor_.at.revision;
-    return jump(repeats ? Position{.revision = last_missing()} : cursor_.at, "replayed");
+    return restart(repeats ? Position{.revision = last_missing()} : cursor_.at);
   }
 
   // After a notice, the receiver gets all events again. After a skip, it gets those that are newer
-  // than its last one.
+  // than its last one, and the rest of a replay.
   Plan reset() {
+    const Position last = cursor_.furthest();
     Position to = Cursor().at;
-    if (is_skipped("changed") && cursor_.at.time_ms == 0) {
-      to = {.revision = source_.committed};
+    if (is_skipped("changed") && last.time_ms == 0) {
+      to = {.revision = std::min(reached_, source_.committed)};
     } else if (is_skipped("changed")) {
-      if (!progress_.search) return start_search(cursor_.at.time_ms + 1, reached_);
-      to = {.revision = progress_.search->highest};
+      if (!progress_.search) return start_search(last.time_ms + 1, last.revision);
+      to = progress_.search->found;
     }
     Plan plan = jump(to, "changed",
                      {Errc::history_changed,
-                      "the receiver has applied revision " + std::to_string(reached_) +
+                      "the receiver has applied revision " + std::to_string(last.revision) +
                           ", which the source's database has lost; repair the receiver and skip "
                           "this, or handle notices"});
-    ++plan.to.resets;
+    plan.to = {to, cursor_.generation, cursor_.resets + 1};
+    const bool keeps_place = !has_own_event() || Position::of(events_.front()) == cursor_.at;
+    if (to.revision > reached_ && keeps_place) plan.to = plan.to.moved_to(cursor_.at);
     return plan;
   }
 
@@ -267,20 +291,22 @@ Progress Progress::presumed(const Subscription& subscription, const Mark& mark) 
 }
 
 void Progress::confirm(const Cursor& reported) {
+  const bool still_fits = check == Check::fits && reported.furthest() == cursor.furthest();
   if (std::exchange(cursor, reported) != reported) forget_reads();
+  if (still_fits) check = Check::fits;
   confirmed = true;
 }
 
 Cursor Plan::after(std::size_t applied) const {
   if (events.empty()) return to;
-  return {Position::of(events.at(applied - 1)), to.generation, to.resets};
+  return to.moved_to(Position::of(events.at(applied - 1)));
 }
 
 // The cursor's own event is read too, to complete the cursor or to compare it.
 JournalRange next_range(const Progress& progress, std::uint64_t committed) {
   if (is_searching(progress)) return {{}, 1, progress.search->highest, kSearchPage, true};
   const Cursor& cursor = progress.cursor;
-  if (progress.check == Check::reading) return {{}, 1, cursor.at.revision, 1, true};
+  if (progress.check == Check::reading) return {{}, 1, cursor.furthest().revision, 1, true};
   const bool is_bare = progress.confirmed && cursor.at.kind == Position::Kind::revision;
   const std::uint32_t own = cursor.has_begun() && !progress.rewinds && !is_bare ? 1 : 0;
   return {.lowest = reached_by(progress) + 1 - own,

@@ -13,9 +13,10 @@ struct Progress {
     std::int64_t before_ms = 0;
     std::uint64_t highest = 0;  // the next revision to look at, or the result
     bool done = false;
+    wire::EventPosition found{};
   };
 
-  // Whether the history up to a cursor is still the receiver's, if its own event is not there.
+  // Whether the history is still the receiver's, if the event at its cursor cannot show that.
   enum class Check : std::uint8_t { none, reading, fits, differs };
 
   // The cursor that the receiver has if nothing unusual has happened.

@@ -8,6 +8,7 @@ namespace shardbus::subscription {
 namespace {
 
 constexpr std::uint64_t kRowFormat = 1;
+constexpr std::uint32_t kCursorItems = 7, kRepeatingCursorItems = 11;
 // A mark's due time holds its subscription and its age, so the index by time finds it.
 constexpr std::int64_t kTimesPerSubscription = std::int64_t{1} << 42;
 
@@ -19,26 +20,34 @@ std::uint64_t unsigned_time(std::int64_t time_ms) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(time_ms, 0));
 }
 
+void write_position(wire::Writer& out, const wire::EventPosition& position) {
+  out.uint(static_cast<std::uint64_t>(position.kind));
+  out.uint(position.revision);
+  out.uint(position.epoch);
+  out.uint(unsigned_time(position.time_ms));
+}
+
+wire::EventPosition read_position(wire::Cursor& in) {
+  return {static_cast<wire::EventPosition::Kind>(in.uint(2)), in.uint(), in.uint(UINT64_MAX),
+          static_cast<std::int64_t>(in.uint())};
+}
+
 void write_cursor(wire::Writer& out, const Cursor& cursor) {
-  out.array(7);
+  out.array(cursor.is_repeating() ? kRepeatingCursorItems : kCursorItems);
   out.uint(kRowFormat);
-  out.uint(static_cast<std::uint64_t>(cursor.at.kind));
-  out.uint(cursor.at.revision);
-  out.uint(cursor.at.epoch);
-  out.uint(unsigned_time(cursor.at.time_ms));
+  write_position(out, cursor.at);
   out.uint(cursor.generation);
   out.uint(cursor.resets);
+  if (cursor.is_repeating()) write_position(out, cursor.high_water);
 }
 
 Cursor read_cursor(wire::Cursor& in) {
-  Cursor cursor;
-  wire::read_array(in, 7, [&] {
-    if (in.uint() != kRowFormat) return in.fail();
-    cursor = {{static_cast<wire::EventPosition::Kind>(in.uint(2)), in.uint(), in.uint(UINT64_MAX),
-               static_cast<std::int64_t>(in.uint())},
-              in.uint(),
-              in.uint()};
-  });
+  const std::uint32_t items = in.array();
+  if (items < kCursorItems || in.uint() != kRowFormat) in.fail();
+  Cursor cursor{read_position(in), in.uint(), in.uint()};
+  const bool repeats = items >= kRepeatingCursorItems;
+  if (repeats) cursor.high_water = read_position(in);
+  if (in.ok()) in.skip(items - (repeats ? kRepeatingCursorItems : kCursorItems));
   return cursor;
 }
 
@@ -87,12 +96,19 @@ std::string Cursor::encode() const {
 }
 
 bool Cursor::matches(const Cursor& other) const {
-  if (generation != other.generation || resets != other.resets) return false;
+  if (generation != other.generation || resets != other.resets || high_water != other.high_water)
+    return false;
   const auto is_bare = [](const wire::EventPosition& one) {
     return one == wire::EventPosition{.revision = one.revision};
   };
   if (!is_bare(at) && !is_bare(other.at)) return at == other.at;
   return has_begun() && other.has_begun() && at.revision == other.at.revision;
+}
+
+Cursor Cursor::moved_to(const wire::EventPosition& position) const {
+  Cursor moved{position, generation, resets};
+  if (moved.has_begun() && position.revision < furthest().revision) moved.high_water = furthest();
+  return moved;
 }
 
 // An event that keeps killing workers would hold up all other sources.

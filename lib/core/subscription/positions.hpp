@@ -16,6 +16,12 @@ struct Cursor {
   [[nodiscard]] bool has_begun() const { return at.has_revision(); }
   // A revision without an epoch and a time matches any cursor with that revision.
   [[nodiscard]] bool matches(const Cursor& other) const;
+  [[nodiscard]] bool is_repeating() const { return high_water.revision > at.revision; }
+  // How much of the source's history the receiver's state rests on.
+  [[nodiscard]] const wire::EventPosition& furthest() const {
+    return is_repeating() ? high_water : at;
+  }
+  [[nodiscard]] Cursor moved_to(const wire::EventPosition& position) const;
   friend bool operator==(const Cursor&, const Cursor&) = default;
 
   // Past an erase or a loss, it is a revision with the epoch and time of the last event.
@@ -23,6 +29,8 @@ struct Cursor {
   // These two keep a delayed delivery from matching once the cursor has gone back.
   std::uint64_t generation = 0;  // see Subscription
   std::uint64_t resets = 0;
+  // Where it was before a replay without a notice, until it is there again. Otherwise it is empty.
+  wire::EventPosition high_water{};
 };
 
 // Why a source is parked.

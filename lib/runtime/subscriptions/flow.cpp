@@ -326,7 +326,9 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
     if (!quick || round.applied == progress.limit)
       progress.limit = std::clamp(quick ? progress.limit * 2 : progress.limit / 2, 1U, kRoundMax);
     progress.confirm(round.plan.after(round.applied));
-    on_progress(*lane, progress.cursor.at.revision, progress.cursor.at.time_ms);
+    // A loss is accepted before a replay, which then still needs the mark and the events.
+    const bool awaits_replay = progress.cursor.generation < subscription_.generation;
+    on_progress(*lane, awaits_replay ? 0 : progress.cursor.at.revision, progress.cursor.at.time_ms);
   }
   if (round.applied == round.size.events) return carry_on(lane);
   if (!round.reported) return on_error(lane, round);

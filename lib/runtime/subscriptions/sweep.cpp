@@ -115,7 +115,7 @@ void Sweep::on_cursors(const Page& page) {
     if (!row.name.starts_with(prefix)) continue;
     const std::string id = row.name.substr(prefix.size());
     const Cursor cursor = Cursor::decode(row.payload).value_or(Cursor());
-    if (cursor.at.revision > 0 && subscription_.receiver_of(id) == row.id)
+    if (cursor.furthest().revision > 0 && subscription_.receiver_of(id) == row.id)
       mark(id, Delivery::Kind::mark_if_missing);
   }
 }

@@ -241,6 +241,17 @@ TEST(SubscriptionOrigin, TellsALossFromWhatWasNeverWanted) {
   EXPECT_EQ(plan_for(2).revision, 3);
 }
 
+TEST(SubscriptionMark, AReplayWithoutNoticesPassesOnlyOverEventsThatTheReceiverHas) {
+  const auto plan_for = [](std::uint64_t trimmed_to) {
+    Progress progress{Cursor{{.revision = 7}}.moved_to({.revision = 2}), true};
+    const Mark mark{.intact = trimmed_to, .trimmed = true};
+    return plan_delivery({Subscription{}, mark, 9}, progress,
+                         {9, true, {{trimmed_to + 1, 1, "e"}}});
+  };
+  EXPECT_EQ(plan_for(7).kind, Plan::Kind::jump);
+  EXPECT_EQ(plan_for(8).error.code(), Errc::history_expired);
+}
+
 TEST(SubscriptionRegistry, OnlyAnEpochThatWasLeftOutCallsForASweep) {
   Subscription one;
   for (const std::uint64_t epoch : {7U, 7U, 8U, 7U, 9U}) one.note_epoch(epoch);

@@ -19,6 +19,18 @@ TEST(StoredMark, HasAFailureWithOrWithoutLostSessions) {
   expect_stored_as(head + "\x98" + failure + "\x93\x01\x03\x05\x08");
 }
 
+TEST(StoredCursor, HasAHighWaterMarkOnlyWhileItRepeatsEvents) {
+  using enum wire::EventPosition::Kind;
+  const Cursor reached{{cursor, 9, 4, 5}, 6, 7};
+  const Cursor repeating = reached.moved_to({cursor, 2, 1, 3});
+  const std::string longer = "\x9b\x01\x01\x02\x01\x03\x06\x07\x01\x09\x04\x05";
+  EXPECT_EQ(repeating.encode(), longer);
+  EXPECT_EQ(Cursor::decode(longer), repeating);
+  const std::string shorter = "\x97\x01\x01\x09\x04\x05\x06\x07";
+  EXPECT_EQ(repeating.moved_to(reached.at).encode(), shorter);
+  EXPECT_EQ(Cursor::decode(shorter), reached);
+}
+
 TEST(StoredOrigin, HasItsReceiverInItsName) {
   const store::Reminder row{"\xff=r\xffid", kPositionRowsFrom + 1, 0, "$origin",
                             "\x93\x01\x05\x02"};
