@@ -271,6 +271,24 @@ def test_a_restore_of_the_source_is_noticed_during_a_replay_without_notices(spli
     await_kept(node, "strict", "a", [*older, "stuck", 3, *older, "new"])
 
 
+def test_deliveries_go_on_after_a_restore_that_lowers_the_timeline(split):
+    node, room = split.node, split.node.client.entity("room", "a")
+    node.cluster.worker(node.cluster.add("b"), [archive("late", "room")])
+    operate(node, "wait", "late", "room")
+    # The database is accepted on a server whose clock is a day ahead.
+    split.postgres.sql("UPDATE shardbus.history SET accepted_s = shardbus.now_ms() / 1000 + 86400",
+                       split.urls["second"])
+    ctl_json("store", "accept", "--store", split.urls["second"])
+    split.move("room")
+    post_once(room, "1")
+    split.back_up()
+    split.restore("second")
+    operate(node, "wait", "copy", "room")
+    post(room, 2)
+    for name in ("copy", "late"):
+        await_kept(node, name, "a", [1, 2])
+
+
 @pytest.mark.parametrize("nodes", [pytest.param(1, marks=pytest.mark.full), 3])
 def test_a_lost_event_is_not_applied_by_a_handler_that_outlasts_the_restore(split, nodes):
     node, began, may_end = split.node, threading.Event(), threading.Event()

@@ -14,16 +14,30 @@ class TimelineFence {
   using Timelines = std::map<std::uint64_t, std::uint64_t>;  // numbers, by database
 
   void raise(std::uint64_t database, std::uint64_t number) {
-    std::uint64_t& latest = latest_[database];
-    latest = std::max(latest, number);
+    Known& known = known_[database];
+    if (number != known.replaced) known.latest = std::max(known.latest, number);
+  }
+  // For the timeline that the database is known to have now, although its number may be lower.
+  void reset(std::uint64_t database, std::uint64_t number) {
+    Known& known = known_[database];
+    if (number != known.latest) known = {number, known.latest};
   }
   [[nodiscard]] bool refuses(std::uint64_t database, std::uint64_t number) const {
-    const auto found = latest_.find(database);
-    return found != latest_.end() && number != 0 && number < found->second;
+    const auto found = known_.find(database);
+    return found != known_.end() && number != 0 &&
+           (number < found->second.latest || number == found->second.replaced);
   }
+  friend bool operator==(const TimelineFence&, const TimelineFence&) = default;
 
  private:
-  Timelines latest_;
+  struct Known {
+    friend bool operator==(const Known&, const Known&) = default;
+
+    std::uint64_t latest = 0;
+    std::uint64_t replaced = 0;  // by a reset
+  };
+
+  std::map<std::uint64_t, Known> known_;  // by database
 };
 
 }  // namespace shardbus::subscription

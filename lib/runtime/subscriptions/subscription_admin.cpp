@@ -86,8 +86,30 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
   list(listing);
 }
 
+// A sweep that names an earlier timeline is outdated, unless that database was restored on a server
+// with an earlier clock. Only the database can tell.
 void SubscriptionAdmin::sync(const Request& request, const ReplyAddress& to) {
-  for (const auto& [database, number] : request.timelines) fence_.raise(database, number);
+  bool names_earlier = false;
+  for (const auto& [database, number] : request.timelines) {
+    names_earlier = names_earlier || fence_.refuses(database, number);
+    fence_.raise(database, number);
+  }
+  if (!names_earlier) return confirm_leases(request, to);
+  auto compare = [this, request, to, before = fence_](const Status& reached) {
+    if (!reached) return answer(to, reached);
+    if (fence_ != before) return answer(to, {Errc::not_ready, "a database has changed; ask again"});
+    for (const DatabaseServer& own : parts_.servers()) {
+      const auto named = request.timelines.find(own.database);
+      if (named != request.timelines.end() && named->second == own.timeline)
+        fence_.reset(own.database, own.timeline);
+    }
+    confirm_leases(request, to);
+  };
+  keeper_.reach_databases(request.receiver.empty() ? request.source : request.receiver,
+                          std::move(compare));
+}
+
+void SubscriptionAdmin::confirm_leases(const Request& request, const ReplyAddress& to) {
   keeper_.refresh([this, to, request](const Status& read) {
     if (!read) return answer(to, read);
     const std::vector<DurableShard*> shards = request.receiver.empty()

@@ -27,6 +27,7 @@ class SubscriptionAdmin {
 
   void warn_of_missing_sources(const std::vector<Subscription>& own);
   void sync(const Request& request, const ReplyAddress& to);
+  void confirm_leases(const Request& request, const ReplyAddress& to);
   void list(Listing& listing);
   void list_backlog(const Request& request, const ReplyAddress& to);
   void confirm(const Request& request, const ReplyAddress& to);

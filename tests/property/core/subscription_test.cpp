@@ -4,6 +4,7 @@
 
 #include "base/random.hpp"
 #include "core/subscription/delivery_plan.hpp"
+#include "core/subscription/timeline_fence.hpp"
 
 namespace shardbus::subscription {
 namespace {
@@ -250,6 +251,18 @@ TEST(SubscriptionMark, AReplayWithoutNoticesPassesOnlyOverEventsThatTheReceiverH
   };
   EXPECT_EQ(plan_for(7).kind, Plan::Kind::jump);
   EXPECT_EQ(plan_for(8).error.code(), Errc::history_expired);
+}
+
+TEST(SubscriptionFence, RefusesAHigherTimelineThatARestoreHasReplaced) {
+  TimelineFence fence;
+  fence.raise(1, 9);
+  EXPECT_TRUE(fence.refuses(1, 5));
+  fence.reset(1, 5);
+  fence.raise(1, 9);  // by an outdated sweep
+  EXPECT_FALSE(fence.refuses(1, 5));
+  EXPECT_TRUE(fence.refuses(1, 9));
+  fence.reset(1, 9);
+  EXPECT_FALSE(fence.refuses(1, 9));
 }
 
 TEST(SubscriptionRegistry, OnlyAnEpochThatWasLeftOutCallsForASweep) {
