@@ -106,6 +106,22 @@ def test_retention_and_erase_wait_for_an_absent_subscriber_but_a_purge_does_not(
         wait_until(lambda: revisions(room("b"), after="oldest") == [], "the events are erased")
 
 
+@pytest.mark.parametrize("after", [0, "oldest", "now"])
+def test_a_purge_before_the_first_delivery_has_a_notice(node, rooms, after):
+    source, name = f"purged_{after}", f"unaware_{after}"
+    room = rooms(source)
+    with hosting(node, archive(name, source, after=after, on_notice="note")):
+        operate(node, "wait", name, source)
+        operate(node, "pause", name, source)
+        for entity in "ab":
+            post(room(entity), 1, 2)
+            node.ctl_json("purge", source, entity)
+        post(room("b"), 4)
+        operate(node, "resume", name, source)
+        await_kept(node, name, "a", ["(erased 3)"])
+        await_kept(node, name, "b", ["(erased 3)", 4])
+
+
 def test_a_trimmed_start_is_no_silent_gap(node, rooms):
     room = rooms("short", snapshot_every=2, keep_events=1)
     post(room("a"), 1, 2, 3, 4)

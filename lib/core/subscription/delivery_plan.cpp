@@ -182,6 +182,8 @@ class Planner {
       if (has_had_events() && !spec_.on_notice.empty())
         return jump(in_hole(last_missing()), "erased");
     }
+    if (was_purged_under_mark() && !spec_.on_notice.empty())
+      return jump(in_hole(last_missing()), "erased");
     reached_ = last_missing();
     const bool sets_origin =
         !events_.empty() && spec_.after != After::zero && current_origin() == nullptr;
@@ -190,6 +192,12 @@ class Planner {
     plan.needs_lease_check =
         plan.needs_lease_check || reached_ > 0 || progress_.search || plan.origin;
     return plan;
+  }
+
+  // An erase leaves the events that a mark spares, and one from before the mark is no news.
+  [[nodiscard]] bool was_purged_under_mark() const {
+    const Mark& mark = source_.mark;
+    return reached_ == 0 && mark.intact < mark.erased && mark.erased <= last_missing();
   }
 
   [[nodiscard]] bool has_had_events() const {
