@@ -14,6 +14,18 @@ using shardbus::Errc;
 using shardbus::Status;
 using std::chrono::milliseconds;
 
+// `extension` begins with its type. MessagePack reserves the negative ones, and -1 is a timestamp.
+bool is_valid_extension(std::string_view extension) {
+  constexpr std::uint32_t kNanosecondsMax = 999'999'999;
+  const auto type = static_cast<std::int8_t>(extension.front());
+  const std::string_view data = extension.substr(1);
+  if (type != -1) return type >= 0;
+  if (data.size() != 8 && data.size() != 12) return data.size() == 4;
+  std::uint32_t head = 0;
+  for (const char byte : data.substr(0, 4)) head = head << 8 | static_cast<std::uint8_t>(byte);
+  return (data.size() == 8 ? head >> 2 : head) <= kNanosecondsMax;
+}
+
 // It stops at the first part that some readers would refuse.
 struct MessageChecker : msgpack::null_visitor {
   static constexpr int kDepthMax = 32;
@@ -21,6 +33,9 @@ struct MessageChecker : msgpack::null_visitor {
   bool visit_str(const char* text, std::uint32_t size) {
     is_utf8 = shardbus_tools::is_utf8({text, size});
     return is_utf8;
+  }
+  static bool visit_ext(const char* extension, std::uint32_t size) {
+    return is_valid_extension({extension, size});
   }
   bool start_array(std::uint32_t /*items*/) { return ++depth <= kDepthMax; }
   bool start_map(std::uint32_t /*pairs*/) { return ++depth <= kDepthMax; }
@@ -49,7 +64,7 @@ Status check_message(std::string_view message) {
     return {Errc::invalid_argument, "the message has more than 32 levels; pack it as bytes"};
   if (!checker.is_utf8)
     return {Errc::decode_failed, "a text in the message is not UTF-8; pack it as bytes"};
-  return {Errc::decode_failed, "the message is not one MessagePack value; pack it first"};
+  return {Errc::decode_failed, "the message is not one valid MessagePack value; pack it first"};
 }
 
 // The events after a revision, up to those of the next period, were published before `end_ms`.

@@ -56,7 +56,9 @@ def test_a_message_that_no_reader_could_take_fails_alone(cluster, sockets, threa
     node = cluster.add("a", *flags(), "--workers", threads)
     sender = sockets.push(node.daemon)
     bad = [b"text", b"\x92\x01", b"\xdd\xff\xff\xff\xff", msgpack.packb(["$patch", 1, 0, {}]),
-           msgpack.packb(bytes(1_043_708)), b"\xa1\xff", b"\x81\xa3\xed\xa0\x80\x01"]
+           msgpack.packb(bytes(1_043_708)), b"\xa1\xff", b"\x81\xa3\xed\xa0\x80\x01",
+           b"\xd4\xff\x01", b"\xd7\xff" + b"\xff" * 8, b"\xc7\x0c\xff" + b"\xff" * 12,
+           b"\xd4\xf0\x01"]
     for number, payload in enumerate(bad):
         sender.send_multipart([b"topic", b"news", b"publish", payload])
         push(sender, [number])
@@ -64,6 +66,15 @@ def test_a_message_that_no_reader_could_take_fails_alone(cluster, sockets, threa
     wait_until(lambda: node.ask("topic", "news", "revision") > len(bad))
     assert values(node) == [*range(len(bad)), bytes(1_043_707)]
     assert node.counter("tells_dropped") == len(bad)
+
+
+def test_timestamps_and_extensions_are_messages(cluster, sockets):
+    node = cluster.add("a", *flags())
+    messages = [msgpack.Timestamp(1), msgpack.Timestamp(1, 999_999_999),
+                msgpack.Timestamp(-1, 999_999_999), msgpack.ExtType(5, b"own")]
+    push(sockets.push(node.daemon), messages)
+    wait_until(lambda: node.ask("topic", "news", "revision") == len(messages))
+    assert len(values(node)) == len(messages)
 
 
 def test_an_oversized_publish_is_the_callers_mistake(cluster):
