@@ -122,6 +122,28 @@ def test_a_type_without_events_says_so(node):
         node.client.entity("rooom", "a").follow().next(TIMEOUT)
 
 
+def test_the_command_follows_past_an_event_that_it_cannot_decode(node):
+    @shardbus.define("deep", shards=1)
+    class Deep:
+        state: int
+
+        def __init__(self, ctx):
+            self.ctx, self.state = ctx, 0
+
+        def apply(self, event: list):
+            self.state += 1
+
+        def nest(self, levels: int):
+            self.ctx.emit(json.loads("[" * levels + "]" * levels))
+
+    with shardbus.Worker(node.address, [Deep]):
+        for levels in (40, 1):
+            node.client.entity("deep", "a").ask("nest", {"levels": levels}, TIMEOUT)
+        done = node.ctl("events", "deep", "a", "--follow", "--after", "0", "--count", "2")
+    assert [json.loads(line)["event"] for line in done.stdout.splitlines()] == [
+        {"$raw": "91" * 39 + "90"}, []], done.stderr
+
+
 def test_closed_followers_are_forgotten(node):
     with contextlib.ExitStack() as stack:
         followers = [stack.enter_context(node.client.entity("room", "shared").follow())

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "ctl/store/reader.hpp"
+
 namespace shardbusctl {
 
 void follow_entity(const Globals& globals, const std::string& type, const std::string& id,
@@ -18,14 +20,8 @@ void follow_entity(const Globals& globals, const std::string& type, const std::s
                               " events came within --for");
     }
     if (!one) fail(one.error());
-    const auto event = msgpack_to_json(one->event);
-    if (!event) {
-      const std::string revision = std::to_string(one->revision);
-      fail({event.error().code(), "revision " + revision + " cannot be shown (" +
-                                      event.error().text() + "); go on with --after " + revision});
-    }
     print_json({{"revision", one->revision},
-                {"event", *event},
+                {"event", stored_value(one->event)},
                 {"cursor", one->cursor},
                 {"time_ms", one->time_ms},
                 {"version", one->version}});

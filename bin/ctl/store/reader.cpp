@@ -17,13 +17,12 @@ struct ResultPart {
   MSGPACK_DEFINE_MAP(transfer, size, data)
 };
 
-// An entity with its own `save` may store any bytes.
+}  // namespace
+
 Json stored_value(std::string_view bytes) {
   auto value = msgpack_to_json(bytes);
   return value ? std::move(*value) : Json{{"$raw", hex_of(bytes)}};
 }
-
-}  // namespace
 
 Json record_json(const msgpack::object& value, std::string_view key) {
   if (value.type == msgpack::type::BIN) {

@@ -18,6 +18,9 @@ struct StoreSource {
 // Decodes a result of `query_store`, or the part of one that is under `key`.
 Json record_json(const msgpack::object& value, std::string_view key = "");
 
+// An entity with its own `save` may store any bytes. Those that do not decode are shown in hex.
+Json stored_value(std::string_view bytes);
+
 // An empty result is also what a forgotten --cluster gives.
 void hint_at_cluster(const Globals& globals, const StoreSource& source);
 

@@ -159,7 +159,7 @@ struct CatchUp {
             " waiting events and " + row.at("parked").dump() + " parked sources";
       remedy = row.at("state") == "paused" ? "resume it"
                                            : "see `shardbusctl subscriptions`, or raise --timeout";
-      if (runs && row.at("parked") != 0) remedy = "`shardbusctl subscriptions` says why they are";
+      if (runs && row.at("parked") != 0) remedy = "`shardbusctl subscriptions` lists their errors";
       if (!runs && row.at("state") == "running") {
         why = "the owner of its source's first shard has not confirmed that it runs";
         remedy = "check that shard's lease and the databases, or raise --timeout";
