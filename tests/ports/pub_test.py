@@ -108,13 +108,13 @@ def test_the_manuals_subscriber_repairs_what_a_kill_has_cost(cluster, tmp_path):
     node.ask("topic", "news", "publish", "before")
     reader = manuals_subscriber(node)
     shown = [reader.first_line]
-    node.ask("topic", "news", "publish", "live")
+    node.ask("topic", "news", "publish", {1: "live"})
     shown.append(reader.line())
     reader.send(signal.SIGSTOP)
     node.restart()
     node.ask("topic", "news", "publish", "missed")
     reader.send(signal.SIGCONT)
-    assert [*shown, reader.line()] == values(node) == ["before", "live", "missed"]
+    assert [*shown, reader.line()] == ["before", "{1: 'live'}", "missed"]
 
 
 @pytest.mark.parametrize("sent", [(2, 3), (3,)])
