@@ -152,8 +152,9 @@ def test_a_sole_host_that_rejoins_serves_unless_it_has_missed_a_release(server, 
                 assert add().result() == 3
         site.allow_first(False)
         c.resume()
+        early = None if upgraded else add()  # it reaches c together with the shard
         site.wait(types=["cart"])
         if upgraded:
             assert isinstance(add(timeout=10).exception(), shardbus.StoreUnavailable)
         else:
-            assert add().result() == 3
+            assert (early.result(), add().result()) == (3, 4)

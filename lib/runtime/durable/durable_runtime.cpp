@@ -226,7 +226,13 @@ Pause DurableRuntime::check(EntityShard& shard) {
 
 DurablePort::Obstacle DurableRuntime::obstacle(EntityShard& shard) {
   const DurableShard& durable = table_.shard(shard);
-  if (const std::string& failure = link_.failure(durable.database); !failure.empty())
+  // A shard learns its database only when its lease is asked for.
+  const DatabaseSet* const databases = durable.epoch == 0 ? link_.databases() : nullptr;
+  const std::uint32_t database =
+      databases == nullptr
+          ? durable.database
+          : databases->home(durable.type(), shard.kind.info->store_number(shard.id));
+  if (const std::string& failure = link_.failure(database); !failure.empty())
     return {failure, true};
   if (!durable.refusal.empty())
     return {durable.refusal, durable.acquire_at > context_.now, durable.contested};
