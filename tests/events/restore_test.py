@@ -329,7 +329,7 @@ def test_a_removed_source_is_noticed_by_a_receiver_that_was_away_during_the_rest
     await_kept(node, "copy", "new", [1])
     split.restore("second")
     await_kept(node, "copy", "new", [1, "(changed 0)"])
-    wait_until(lambda: "no node confirms some leases of away" in node.log(), "it is logged", TIMEOUT)
+    wait_until(lambda: "no node confirms some leases of away" in node.log(), "a warning", TIMEOUT)
     split.host(away)
     await_kept(node, "away", "new", [1, "(changed 0)"])
 
