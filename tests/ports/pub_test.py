@@ -115,6 +115,7 @@ def test_the_manuals_subscriber_repairs_what_a_kill_has_cost(cluster, tmp_path):
     node.ask("topic", "news", "publish", "missed")
     reader.send(signal.SIGCONT)
     assert [*shown, reader.line()] == ["before", "{1: 'live'}", "missed"]
+    assert values(node) == ["before", {1: "live"}, "missed"]
 
 
 @pytest.mark.parametrize("sent", [(2, 3), (3,)])
