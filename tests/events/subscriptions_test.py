@@ -113,13 +113,16 @@ def test_a_purge_before_the_first_delivery_has_a_notice(node, rooms, after):
     with hosting(node, archive(name, source, after=after, on_notice="note")):
         operate(node, "wait", name, source)
         operate(node, "pause", name, source)
-        for entity in "ab":
+        for entity in "abc":
             post(room(entity), 1, 2)
             node.ctl_json("purge", source, entity)
-        post(room("b"), 4)
+        for entity in "bc":
+            post(room(entity), 4)
+        room("c").ask("close", None, TIMEOUT)
         operate(node, "resume", name, source)
         await_kept(node, name, "a", ["(erased 3)"])
         await_kept(node, name, "b", ["(erased 3)", 4])
+        await_kept(node, name, "c", ["(erased 3)", 4, "(erased 5)"])
 
 
 def test_a_trimmed_start_is_no_silent_gap(node, rooms):

@@ -194,10 +194,11 @@ class Planner {
     return plan;
   }
 
-  // An erase leaves the events that a mark spares, and one from before the mark is no news.
+  // An erase leaves the events that a mark spares, and one from before the mark is no news. The
+  // mark names only the last of them, which may follow the purge.
   [[nodiscard]] bool was_purged_under_mark() const {
     const Mark& mark = source_.mark;
-    return reached_ == 0 && mark.intact < mark.erased && mark.erased <= last_missing();
+    return reached_ == 0 && mark.intact < std::min(mark.erased, last_missing());
   }
 
   [[nodiscard]] bool has_had_events() const {
