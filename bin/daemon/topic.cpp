@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <shardbus/values/patch_format.hpp>
+#include <utility>
 
 #include "common/controls.hpp"
 
@@ -77,7 +78,8 @@ struct Period {
 struct TopicState {
   std::uint64_t trimmed = 0;
   std::vector<Period> periods;  // oldest first; about kPeriods at most
-  MSGPACK_DEFINE_MAP(trimmed, periods)
+  std::int64_t age_ms = 0;      // the retention for which their ends were chosen
+  MSGPACK_DEFINE_MAP(trimmed, periods, age_ms)
 };
 
 // It keeps no messages in memory, and each turn has a snapshot, so an activation reads none.
@@ -107,7 +109,7 @@ class Topic final : public shardbus::Entity {
     const Context& context = *delivery.context;
     if (delivery.method == "trim") {
       const auto repeats = shardbus::unpack<std::uint32_t>(delivery.payload);
-      trim(context, repeats ? *repeats : 0);
+      if (is_stored_) trim(context, repeats ? *repeats : 0);
     } else if (delivery.method != "revision") {
       return (void)delivery.port.fail(Errc::no_such_method, delivery.method);
     }
@@ -124,6 +126,7 @@ class Topic final : public shardbus::Entity {
     auto loaded = shardbus::unpack<TopicState>(state);
     if (!loaded) return loaded.error();
     state_ = std::move(*loaded);
+    is_stored_ = true;
     return {};
   }
 
@@ -148,21 +151,25 @@ class Topic final : public shardbus::Entity {
     return now + 1 + retention_.age.count() / kPeriods;
   }
 
-  // The stored periods may be from a longer age, or be missing because there was none. Returns
-  // whether they have changed.
+  // The stored periods may be from another age, or be missing because there was none. Returns
+  // whether the state has changed. A late end alone says nothing, since the clock may be behind.
   bool fit_periods(std::uint64_t revision, std::int64_t now) {
-    if (retention_.age.count() == 0) return false;
+    const std::int64_t age = retention_.age.count();
+    if (age == 0) return false;
     std::vector<Period>& periods = state_.periods;
+    const std::int64_t former = std::exchange(state_.age_ms, age);
     if (periods.empty() && revision > state_.trimmed) {
       periods.push_back({state_.trimmed, period_end(now)});
       return true;
     }
-    if (periods.empty() || periods.back().end_ms <= period_end(now)) return false;
-    for (Period& one : periods) one.end_ms = std::min(one.end_ms, period_end(now));
-    return true;
+    if (age < former) {
+      for (Period& one : periods) one.end_ms = std::min(one.end_ms, period_end(now));
+    }
+    return age != former;
   }
 
   void on_published(const Context& context, std::uint64_t before) {
+    is_stored_ = true;
     const std::int64_t now = now_ms(context);
     if (fit_periods(before, now)) remind_of_age(context);
     if (retention_.age.count() == 0) {
@@ -218,6 +225,7 @@ class Topic final : public shardbus::Entity {
 
   const TopicRetention retention_;
   TopicState state_;
+  bool is_stored_ = false;          // a purged topic has a revision, but nothing to trim
   std::int64_t repeat_due_ms_ = 0;  // only saves setting that reminder in every turn
 };
 

@@ -108,6 +108,14 @@ def test_a_shorter_age_applies_from_the_next_use(cluster, tmp_path, former, firs
     wait_until(lambda: not news.history(after="oldest", timeout=TIMEOUT))
 
 
+def test_a_trim_does_not_store_a_purged_topic(cluster, store):
+    node = cluster.add("a", *flags(store), "--topic-keep-events", "1")
+    publish(node, 1, 2)
+    node.ctl_json("purge", "topic", "news")
+    assert node.ask("topic", "news", "trim") == 3
+    assert node.admin("stored_ids", {"type": "topic"})["ids"] == []
+
+
 def test_an_idle_topic_loses_each_message_at_its_age(cluster):
     node = cluster.add("a", *flags(), "--testing", "--topic-keep-age", "16m")
     publish(node, 1, 2)
