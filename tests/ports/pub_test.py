@@ -145,6 +145,29 @@ def test_the_manuals_subscriber_notices_lost_commits_before_a_heartbeat(cluster,
         reader.wait_for_log("HistoryChanged")
 
 
+def test_the_manuals_subscriber_reads_no_history_for_events_that_it_has(cluster, sockets):
+    node = cluster.add("a", *flags())
+    for text in "abc":
+        node.ask("topic", "news", "publish", text)
+    first = node.client.entity("topic", "news").history(after=0, timeout=TIMEOUT)
+    with sockets.context.socket(zmq.XPUB) as port:  # it stands in for the node's
+        port.rcvtimeo, port.linger = TIMEOUT * 1000, 0
+        port.bind(ANY)
+        reader = manuals_subscriber(node, port.last_endpoint.decode(), ready=False)
+        assert {port.recv(), port.recv()} == {b"\x01topic/news/", b"\x01$heartbeat/topic/"}
+        port.send_multipart([b"$heartbeat/topic/", b"run", msgpack.packb(3)])
+        assert [reader.line() for _ in first] == list("abc")
+        # The history has no fourth event, so it is printed only if it comes from the socket.
+        cursors = [one.cursor for one in first] + ["4" + first[-1].cursor[1:]]
+        port.send_multipart([b"topic/news/", cursors.pop().encode(), msgpack.packb("d")])
+        assert reader.line() == "d"
+        node.ask("topic", "news", "publish", "d")
+        node.ask("topic", "news", "publish", "only in the history")
+        for cursor, text in zip([*cursors, "5" + cursors[0][1:]], "abce"):
+            port.send_multipart([b"topic/news/", cursor.encode(), msgpack.packb(text)])
+        assert reader.line() == "e"
+
+
 def test_a_key_must_be_allowed_to_follow_every_type(keys, sockets):
     both = keys.admit("both", follow=["topic", "kv"])
     refused = [keys.admit("one", follow=["topic"]), keys.admit("caller", call={"*": ["*"]}),
