@@ -73,7 +73,8 @@ def test_a_failing_event_holds_up_only_its_source(node, rooms):
                                    revision).stderr
         wait_until(lambda: "picky to faulty" in node.ctl("status").stdout, "status names it")
         before = kept(node, "picky", "x")
-        operate(node, "skip", "picky", "faulty", "a", 2)
+        skipped = node.ctl("subscriptions", "skip", "picky", "faulty", "a", "2")
+        assert skipped.stdout == "skipping revision 2 of faulty/a for picky\n"
         await_kept(node, "picky", "x", [*before, "a3"])
         operate(node, "retry", "picky", "faulty", "b")
         broken.clear()

@@ -17,6 +17,10 @@ struct SubscriptionArguments {
   [[nodiscard]] std::string name() const {
     return "the subscription of " + receiver + " to " + source;
   }
+  [[nodiscard]] std::string parked_name() const {
+    const std::string event = revision == 0 ? "" : "revision " + std::to_string(revision) + " of ";
+    return printable(event + source + "/" + id + " for " + receiver);
+  }
   [[nodiscard]] Json request() const {
     return {{"receiver", id_json(receiver)}, {"source", id_json(source)}};
   }
@@ -38,9 +42,8 @@ struct SubscriptionAction {
 constexpr std::array<SubscriptionAction, 7> kSubscriptionActions{{
     {"pause", "Stop delivering. The events are kept.", "paused"},
     {"resume", "Deliver again after a pause.", "resumed"},
-    {"retry", "Try a parked source again now.", "retrying the source in"},
-    {"skip", "Give up the event, or accept the loss, at which a source is parked.",
-     "going past the failure in"},
+    {"retry", "Try a parked source again now.", "retrying"},
+    {"skip", "Give up the event, or accept the loss, at which a source is parked.", "skipping"},
     {"replay", "Deliver all retained events again.", "replaying",
      "the receivers apply every retained event again, and only `on_notice` resets their states"},
     {"recheck", "Have each source ask its receiver what it lacks.", "rechecking"},
@@ -117,7 +120,8 @@ void change_subscription(const Globals& globals, const SubscriptionAction& actio
     if (refusal.code == Exit::usage) refusal.code = Exit::failed;
     throw;
   }
-  print(globals, request, [&](const Json&) { return action.done + (" " + given.name()) + "\n"; });
+  const std::string subject = action.takes_id() ? given.parked_name() : given.name();
+  print(globals, request, [&](const Json&) { return action.done + (" " + subject) + "\n"; });
 }
 
 using Revisions = std::map<std::string, std::uint64_t>;  // by the JSON of the source's id
