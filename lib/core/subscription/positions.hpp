@@ -21,6 +21,7 @@ struct Cursor {
   [[nodiscard]] const wire::EventPosition& furthest() const {
     return is_repeating() ? high_water : at;
   }
+  // A move back to a revision keeps `furthest` as the high-water mark. Starting again drops it.
   [[nodiscard]] Cursor moved_to(const wire::EventPosition& position) const;
   friend bool operator==(const Cursor&, const Cursor&) = default;
 

@@ -8,6 +8,7 @@
 namespace shardbus::subscription {
 
 // It holds the latest timeline of each database that this node has seen, or that a sweep has named.
+// It refuses earlier ones, and the one that a restore has replaced, which may have a higher number.
 // That is not stored, because a timeline may start again while no node runs, as in pg_upgrade.
 class TimelineFence {
  public:
