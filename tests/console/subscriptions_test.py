@@ -26,7 +26,7 @@ def paste(node: Any, command: str) -> None:
     done = subprocess.run(["/bin/bash", "-c", command], stdin=subprocess.DEVNULL, text=True,
                           env=environment(PATH=str(BIN), SHARDBUS_NODE=node.address),
                           capture_output=True, timeout=PATIENCE, check=False)
-    assert done.returncode == 0 and "of ledger to account" in done.stdout, done
+    assert done.returncode == 0 and done.stdout.endswith(" for ledger\n"), done
 
 
 def test_parked_sources_stay_text_and_their_commands_work(browser: Browser, tmp_path: Path) -> None:
