@@ -8,6 +8,7 @@ shardbus_python_test(restarts hostless_tells SCRIPT hostless_tells_test.py COST 
 shardbus_python_test(restarts worker_outage SCRIPT worker_outage_test.py COST 100)
 shardbus_python_test(restarts steady_load SCRIPT steady_load_test.py COST 60)
 shardbus_python_test(restarts cut_work SCRIPT cut_work_test.py)
+shardbus_python_test(restarts unawaited_work SCRIPT unawaited_work_test.py COST 40)
 shardbus_python_test(restarts wind_down SCRIPT wind_down_test.py)
 shardbus_python_test(restarts port_wait SCRIPT port_wait_test.py)
 shardbus_python_test(restarts port_churn SCRIPT port_churn_test.py)

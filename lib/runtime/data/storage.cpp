@@ -53,8 +53,13 @@ void Storage::flush(UniqueFunction<void(Status)> done) {
   remember_ ? remember_->flush(std::move(done)) : done(Status());
 }
 
+void Storage::refuse_events() {
+  if (running_ != nullptr) running_->stop_receiving();
+}
+
 void Storage::close() {
   if (running_ != nullptr) running_->stop_sending();
+  refuse_events();
   if (durable_) durable_->close();
   if (remember_) remember_->close();
 }

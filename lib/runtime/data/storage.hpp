@@ -37,6 +37,8 @@ class Storage {
   [[nodiscard]] bool closed() const;
   // See Outbox::settle.
   bool settle_outbox();
+  // Before the last hooks, because a subscriber's backlog would keep activating its entities.
+  void refuse_events();
   void abandon(std::string_view why);
 
   // Whether remembered entities are waiting to be started.

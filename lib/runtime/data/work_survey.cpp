@@ -127,7 +127,6 @@ bool has_failed_link(Links& links) {
 
 WorkReport survey_work(DataParts& parts, const WorkProbe& probe) {
   using std::chrono::microseconds;
-  constexpr Duration kTimerLease = std::chrono::seconds(2);  // in case that the asker dies
   const DataContext& context = parts.context;
   const WorkSurvey survey(parts, probe);
   WorkReport report{probe.id, probe.progress};
@@ -150,8 +149,7 @@ WorkReport survey_work(DataParts& parts, const WorkProbe& probe) {
     }
     // Otherwise they wait in their mailboxes for the next worker.
     if (kind.durable == nullptr || parts.standing.leaving) report.entity_tells += kind.entity_tells;
-    if (probe.holds_timers && context.config.test == nullptr)
-      kind.timers_held_until = context.now + kTimerLease;
+    if (probe.holds_timers && context.config.test == nullptr) kind.hold_timers(context.now);
   }
   auto& [cut, barrier] = report.progress;
   if (cut == 0) {

@@ -214,8 +214,10 @@ StopStage GracefulStop::stage_when_idle(DataPlane& plane) {
   if (!question.in_wave) return StopStage::working;  // that holds up no move
   detector_->ask(std::move(question));
   if (!detector_->finished()) parts.probes.poll(detector_);
-  if (detector_->settled() && !moves.any_draining() && moves.start_last_hooks())
-    detector_->restart();
+  if (detector_->settled() && !moves.any_draining()) {
+    if (parts.storage && parts.standing.all_leave) parts.storage->refuse_events();
+    if (moves.start_last_hooks()) detector_->restart();
+  }
   return detector_->finished() ? StopStage::standby : StopStage::working;
 }
 
@@ -229,6 +231,19 @@ void GracefulStop::limit_own_asks(DataPlane& plane, bool working) {
   if (!std::exchange(was_idle_, !working) || working) return;
   if (!own_asks_) own_asks_.emplace(own.begin(), own.end());
   for (const std::uint64_t slot : own) asks.at(slot).origin.background = !own_asks_->contains(slot);
+}
+
+// Their changes would be lost, and their workers would report them as abandoned. Cutting one is no
+// error of this node, so a stop without a deadline must not wait for ever.
+bool GracefulStop::awaits_unawaited_handlers(DataParts& parts) {
+  if (parts.context.config.test != nullptr) return false;  // they may wait for the test's clock
+  const Time now = parts.context.now;
+  for (EntityKind& kind : parts.entities.table.kinds()) kind.hold_timers(now);
+  const Time patient_until = parts.entities.deadlines.patient_until();
+  unawaited_until_ = std::min(unawaited_until_, patient_until != kNever
+                                              ? patient_until
+                                              : now + parts.context.config.handoff_timeout);
+  return now < unawaited_until_ && runs_unawaited_handler(parts.entities.table);
 }
 
 std::string_view GracefulStop::finish_work(DataPlane& plane) {
@@ -248,6 +263,7 @@ std::string_view GracefulStop::finish_work(DataPlane& plane) {
   const bool late = parts.context.now >= parts.entities.deadlines.cutoff();
   if ((late || only_hooks_can_answer(parts)) && parts.entities.moves.start_last_hooks())
     return "deactivation hooks";
+  if (!asked && awaits_unawaited_handlers(parts)) return "the handlers of timers and events";
   // The workers of a last node may still answer through ports that they have kept.
   if (parts.standing.others_stay || !asked)
     parts.session_closer.drain(DrainScope::all, parts.standing,

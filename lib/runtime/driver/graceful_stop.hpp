@@ -19,6 +19,7 @@
 namespace shardbus::runtime {
 
 class DataPlane;
+struct DataParts;
 
 // Who in this process may still send through a node. It only ever advances.
 enum class Senders : std::uint8_t { all, handlers, none };
@@ -50,6 +51,7 @@ class GracefulStop {
   void hand_over(DataPlane& plane);
   StopStage stage_when_idle(DataPlane& plane);
   void limit_own_asks(DataPlane& plane, bool working);
+  bool awaits_unawaited_handlers(DataParts& parts);
   std::string_view finish_work(DataPlane& plane);
   bool may_end_calls(DataPlane& plane, bool busy);
   bool kept_tells_arrived(DataPlane& plane);
@@ -61,6 +63,7 @@ class GracefulStop {
   Time deadline_ = kNever;
   SteadyCallers callers_{Time{}, 0};
   Time asks_until_ = kNever;  // later asks do not keep shards here; kNever: not begun
+  Time unawaited_until_ = kNever;
   std::shared_ptr<core::TerminationDetector> detector_ =
       std::make_shared<core::TerminationDetector>();
   bool calls_ended_ = false, outbox_settled_ = false, expects_hooks_ = false;

@@ -114,6 +114,8 @@ struct EntityKind {
   [[nodiscard]] bool is_singleton(std::string_view id) const {
     return std::ranges::find(options().singletons, id) != options().singletons.end();
   }
+  // The hold lapses unless it is renewed, in case that the host which is stopping dies.
+  void hold_timers(Time now) { timers_held_until = now + std::chrono::seconds(2); }
 
   const TypeInfo* info = nullptr;
   std::shared_ptr<const LocalType> local;  // null: hosted by workers, if at all

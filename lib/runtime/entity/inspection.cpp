@@ -58,6 +58,15 @@ bool owes_messages(const EntityTable& table, Time began, Time now, bool left) {
   });
 }
 
+bool runs_unawaited_handler(const EntityTable& table) {
+  const auto is_unawaited = [](const Letter& letter) {
+    return letter.is_timer_or_reminder() || letter.traits.outbox;
+  };
+  return std::ranges::any_of(table.works(), [&is_unawaited](const std::unique_ptr<Work>& work) {
+    return runs_any(*work, is_unawaited);
+  });
+}
+
 Awaited awaited_in(const Work& work, Time now, Time until, bool with_client_asks) {
   const auto is_awaited = [&](const Letter& letter) {
     return letter.queued <= until && !letter.expired(now) && is_sent_once(work, letter) &&

@@ -25,7 +25,9 @@ std::vector<TypeStats> stats_by_type(EntityTable& table);
 std::uint64_t owed_messages(const EntityTable& table, Time began, Time now);
 // Whether any of them has a host. A node that has `left` cannot count on a lease that it lacks.
 bool owes_messages(const EntityTable& table, Time began, Time now, bool left);
-// Whether an entity has such tells, or asks whose callers still wait, that were queued by `until`.
+// Whether the handler of a timer, a reminder, an outbox message or an event is running.
+bool runs_unawaited_handler(const EntityTable& table);
+// Whether an entity has owed tells, or asks whose callers still wait, that were queued by `until`.
 struct Awaited {
   bool queued = false, running = false;
 };

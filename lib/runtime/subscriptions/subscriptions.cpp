@@ -66,7 +66,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   bool continues_run(Record& record, const runtime::Work& work, const Letter& letter) override {
     const wire::Headers headers = wire::parse_headers(letter.message().headers);
     const std::optional<Delivery> delivery = Delivery::decode(headers.event);
-    return delivery && letter.message().method != kControlMethod && record.loaded &&
+    return receives_ && delivery && letter.message().method != kControlMethod && record.loaded &&
            !may_be_lost(record, headers) &&
            Cursors::continues(record, *delivery, work.turns.front()->number);
   }
@@ -118,6 +118,8 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   void stop_sending() override {
     if (!std::exchange(stopped_, true) && !works_.empty()) next_review_ = {};
   }
+
+  void stop_receiving() override { receives_ = false; }
 
   void succeed(const Subscriptions& former) override {
     keeper_.succeed(dynamic_cast<const NodeSubscriptions&>(former).keeper_);
@@ -185,8 +187,11 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     if (!delivery) return OwnedReply{Errc::malformed, "the header `$event` cannot be read"};
     if (may_be_lost(record, headers))
       return OwnedReply{Errc::store_unavailable, "the database has failed over"};
+    const bool has_handler = letter.message().method != kControlMethod;
+    if (has_handler && !receives_)
+      return OwnedReply{Errc::stopped, "the receiver's node is stopping"};
     if (delivery->kind <= Delivery::Kind::probe)
-      return cursors_.screen(record, *delivery, letter.message().method != kControlMethod);
+      return cursors_.screen(record, *delivery, has_handler);
     if (delivery->kind == Delivery::Kind::trim) {
       if (!marks_.resume_trimming(record, delivery->name)) return OwnedReply{};
       return OwnedReply{Errc::ok, std::string(pack(true))};
@@ -272,7 +277,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   std::vector<Work> works_;  // as in the registry
   std::uint64_t reviewed_ = 0;
   Time next_review_ = kNever;
-  bool stopped_ = false;
+  bool stopped_ = false, receives_ = true;
 };
 
 }  // namespace

@@ -17,6 +17,8 @@ class Subscriptions : public SubscriptionPort {
   [[nodiscard]] virtual Time next_deadline() const = 0;
   // The node stops. It still marks its sources, and leaves the sending to the next owner.
   virtual void stop_sending() = 0;
+  // No further handler starts for an event or a notice. Their sources send them again later.
+  virtual void stop_receiving() = 0;
   // For a new incarnation of the node.
   virtual void succeed(const Subscriptions& former) = 0;
   // For a testing node; see DurableRuntime.
