@@ -10,12 +10,22 @@ namespace {
 
 using PositionKind = wire::EventPosition::Kind;
 
-Status expired_at(const wire::EventsRequest& request, std::uint64_t revision) {
-  return {Errc::history_expired,
-          "revision " + std::to_string(revision) + " was trimmed or erased; " +
-              (request.backwards
-                   ? "the history that can be read backwards ends here"
-                   : "start again after `oldest` or a later revision, or from the entity's state")};
+// For a slice that was read forwards.
+std::uint64_t last_unreadable(const JournalSlice& slice) {
+  const auto next = std::ranges::find_if_not(slice.events, wire::is_patch, &store::Event::data);
+  if (next != slice.events.end()) return next->revision - 1;
+  return slice.events.empty() ? slice.revision : slice.events.back().revision;
+}
+
+// `oldest` would be bad advice, because the events before an erase may wait for a subscriber.
+Status expired_at(const wire::EventsRequest& request, std::uint64_t revision,
+                  const JournalSlice& slice) {
+  const std::string loss = "revision " + std::to_string(revision) + " was trimmed or erased; ";
+  if (request.backwards)
+    return {Errc::history_expired, loss + "the history that can be read backwards ends here"};
+  return {Errc::history_expired, loss + "continue after revision " +
+                                     std::to_string(last_unreadable(slice)) +
+                                     ", or from the entity's state"};
 }
 
 Status changed_because(const std::string& why) {
@@ -34,7 +44,7 @@ Status check_position(const wire::EventsRequest& request, JournalSlice& slice) {
   }
   if (!is_cursor) return {};
   if (slice.events.empty() || slice.events.front().revision != from.revision)
-    return expired_at(request, from.revision);
+    return expired_at(request, from.revision, slice);
   if (wire::EventPosition::of(slice.events.front()) != from)
     return changed_because("revision " + std::to_string(from.revision) + " is another event");
   slice.events.erase(slice.events.begin());
@@ -95,7 +105,7 @@ Result<wire::EventsPage> page_for(const wire::EventsRequest& request, std::uint6
     page.next = wire::EventPosition::of(event);
     page.events.push_back(std::move(event));
   }
-  if (page.events.empty()) return expired_at(request, wanted());
+  if (page.events.empty()) return expired_at(request, wanted(), slice);
   invariant(page.events.size() <= request.limit && page.next.revision <= committed,
             "a page has only the committed events that were asked for");
   return page;

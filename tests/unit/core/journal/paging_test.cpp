@@ -53,6 +53,25 @@ TEST(EventPages, AHistoryThatIsTrimmedWholeIsNotAnEmptyOne) {
     EXPECT_EQ(events_read(position, false, 8), " to 6") << position;
 }
 
+// The events before an erase may be waiting for a subscriber, and `oldest` then names those.
+TEST(EventPages, AnErrorNamesTheRevisionAfterWhichTheHistoryContinues) {
+  const auto error_after = [](const char* position, std::vector<store::Event> events) {
+    const wire::EventsRequest request{wire::EventPosition::parse(position, kEntity).value(), 3};
+    JournalSlice slice{6, true};
+    slice.events = std::move(events);
+    return page_for(request, 6, std::move(slice)).error().text();
+  };
+  EXPECT_EQ(error_after("2", {{5, 1, "e", 2, 99}}),
+            "revision 3 was trimmed or erased; continue after revision 4, or from the entity's "
+            "state");
+  EXPECT_EQ(error_after("2-2-99-7", {{4, 1, "e", 2, 99}}),
+            "revision 2 was trimmed or erased; continue after revision 3, or from the entity's "
+            "state");
+  EXPECT_EQ(error_after("2", {}),
+            "revision 3 was trimmed or erased; continue after revision 6, or from the entity's "
+            "state");
+}
+
 TEST(EventPages, APositionHasOneOfFourForms) {
   for (const char* const text :
        {"", "-1", "+1", " 1", "1.0", "1-2", "1-2-", "1-2-3-", "1-2-3-4", "1-2-3-7-7", "0-1-1-7",
