@@ -228,6 +228,9 @@ shardbus_seeds(two_stored_maps --slot-ids --splits --seed 850478787787 --seeds 1
 # In this one a last node has closed its link to a newcomer, which then becomes a member.
 shardbus_seeds(member_after_done --sticky-workers --worker-slots --seed 521035545632 --seeds 1)
 
+# In this one a node restarts with its clock behind, while the only other survivor is cut off.
+shardbus_seeds(lower_incarnation --refusals --enqueue --watches --seed 814671078478 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -17,6 +17,11 @@
 
 namespace shardbus::sim {
 
+struct GossipSource {
+  NodeInfo node;
+  Time since{};  // when the subscription is established
+};
+
 struct Node {
   int machine = 0;
   std::string name;
@@ -33,7 +38,7 @@ struct Node {
   std::vector<HostedType> offered;   // by its data plane
   Time hosts_since{};                // the last change of it while it ran
   bool skips_answers = false;
-  std::map<NodeKey, Time> connected;  // and since when it hears their gossip
+  std::map<NodeKey, GossipSource> connected;
   bool paused = false;
   bool busy = false;       // a pass of a slow process takes its time
   Duration lag{};          // how late each of its passes may be

@@ -17,7 +17,7 @@ class World::NodePort final : public runtime::DriverPort {
   void publish(const std::string& gossip) override { world_.publish(node_, gossip); }
   // Publications are missed until the subscription is established.
   void subscribe(const NodeInfo& node) override {
-    node_.connected[node.key] = world_.now() + world_.network_.delay() * 2;
+    node_.connected[node.key] = {node, world_.now() + world_.network_.delay() * 2};
   }
   void unsubscribe(NodeKey node) override { node_.connected.erase(node); }
   void skip_answers(bool skips) override { node_.skips_answers = skips; }

@@ -1,4 +1,6 @@
 // What reaches a simulated node from outside: gossip, probe results, seeds and frames.
+#include <algorithm>
+
 #include "base/model/text.hpp"
 #include "sim/frame_text.hpp"
 #include "sim/world.hpp"
@@ -10,6 +12,16 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kSeedInterval = 300ms;
+
+// A real subscription is to an address, and hears whoever has that next. Only a lower incarnation
+// is heard so here, because a higher one must be found even if its gossip has another port.
+bool hears(const Node& listener, const NodeInfo& speaker, Time now) {
+  return std::ranges::any_of(listener.connected, [&](const auto& entry) {
+    const GossipSource& one = entry.second;
+    return one.since <= now && one.node.incarnation >= speaker.incarnation &&
+           one.node.gossip == speaker.gossip;
+  });
+}
 
 }  // namespace
 
@@ -44,11 +56,10 @@ void World::forge(const Node& node, const ControlMessage& command) {
 
 void World::publish(const Node& node, const std::string& bytes) {
   for (const Node& other : nodes_) {
-    const auto connected = other.connected.find(node.info.key);
-    if (!other.running() || connected == other.connected.end()) continue;
+    if (!other.running() || !hears(other, node.info, now())) continue;
     if (other.skips_answers && wire::kEnvelopeTopics.find(bytes.at(0)) == std::string_view::npos)
       continue;
-    if (connected->second <= now()) network_.gossip(node.machine, other.machine, bytes);
+    network_.gossip(node.machine, other.machine, bytes);
   }
 }
 

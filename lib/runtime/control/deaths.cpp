@@ -43,13 +43,12 @@ void Deaths::believe(NodeKey node, const std::string& why) {
   if (contains(liveness_.dead(), node)) liveness_.add_unproven(node);
 }
 
-// Returns false for what an older incarnation says, and for a second node of one name. `admitted`:
-// the others have taken it for a member.
-bool Deaths::note_incarnation(const NodeInfo& node, bool admitted) {
+// Returns false for what an older incarnation says, and for a second node of one name.
+bool Deaths::note_incarnation(const NodeInfo& node, Credentials shown) {
   if (node.name == context_.config.self.name) {
     // At another address it is a copy of our name and proves nothing while we live, unless the
     // others gave us up for it.
-    const bool successor = node.peer == context_.config.self.peer || admitted;
+    const bool successor = node.peer == context_.config.self.peer || shown.admitted;
     if (!successor) ++context_.ignored.duplicate_name;
     if (successor && node.incarnation > context_.config.self.incarnation)
       outbox_.down_self("newer incarnation");
@@ -63,15 +62,18 @@ bool Deaths::note_incarnation(const NodeInfo& node, bool admitted) {
   for (const NodeKey key : counted) {
     const NodeInfo* known = directory_.info_of(key);
     if (known == nullptr || key == node.key || known->name != node.name) continue;
-    if (known->incarnation > node.incarnation) {
+    const bool moved = known->peer != node.peer;
+    const bool heard = !contains(liveness_.dead(), key) &&
+                       liveness_.detector().reach(key) == failure::Reach::reachable;
+    // A restart with the clock behind gives a lower number, which the others may have admitted.
+    const bool took_over = shown.up_to_date && !moved && !heard;
+    if (known->incarnation > node.incarnation && !took_over) {
       ++context_.ignored.old_incarnation;
       context_.rare.hit(Mark::old_incarnation_refused);
       return false;
     }
     // Another machine of the same name is no proof while the first one is heard.
-    const bool moved = known->peer != node.peer;
-    if (moved && !contains(liveness_.dead(), key) &&
-        liveness_.detector().reach(key) == failure::Reach::reachable) {
+    if (moved && heard) {
       ++context_.ignored.duplicate_name;
       return false;
     }

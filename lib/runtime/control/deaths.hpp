@@ -14,6 +14,12 @@
 
 namespace shardbus::control {
 
+// What a node's message shows of its place in this cluster.
+struct Credentials {
+  bool admitted = false;    // the others have taken it for a member
+  bool up_to_date = false;  // its member set is this node's, or a later one
+};
+
 class Deaths {
  public:
   Deaths(ControlContext& context, Outbox& outbox, const Directory& directory, const Roster& roster,
@@ -22,7 +28,7 @@ class Deaths {
   void learn(NodeKey node, const std::string& why);
   // As `learn`, but on the word of an operator or another member, which may be wrong.
   void believe(NodeKey node, const std::string& why);
-  bool note_incarnation(const NodeInfo& node, bool admitted);
+  bool note_incarnation(const NodeInfo& node, Credentials shown);
   void down_by_name(const std::string& name, const std::string& actor);
 
  private:

@@ -97,9 +97,10 @@ bool DigestIntake::check_identity(const Digest& digest) {
   }
   const MemberSet& mine = roster_.set();
   const bool as_mine = is_brief(digest.set) && digest.set.stamp == mine.stamp;
-  const bool admitted = digest.cluster_id == roster_.cluster_id() &&
-                        takes_part(as_mine ? mine : digest.set, digest.from.key);
-  return deaths_.note_incarnation(digest.from, admitted);
+  const bool ours = digest.cluster_id == roster_.cluster_id();
+  return deaths_.note_incarnation(
+      digest.from, {.admitted = ours && takes_part(as_mine ? mine : digest.set, digest.from.key),
+                    .up_to_date = ours && digest.set.stamp >= mine.stamp});
 }
 
 // A firewall that rejects connections makes a minority take all others for dead. Believing it

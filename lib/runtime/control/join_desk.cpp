@@ -45,7 +45,7 @@ void JoinDesk::on_request(NodeKey from, const JoinRequest& request) {
   if (request.node.key == context_.self || !roster_.in_set()) return;
   // Also where nobody can decide: it may be the proof that lets somebody do so.
   const bool same_cluster = request.cluster == context_.config.cluster;
-  if (same_cluster) deaths_.note_incarnation(request.node, false);
+  if (same_cluster) deaths_.note_incarnation(request.node, {});
   if (outbox_.stopped()) return;
   // Nobody knows better than this node that it lives.
   const NodeInfo& self = context_.config.self;

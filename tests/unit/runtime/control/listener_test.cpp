@@ -28,7 +28,9 @@ class ListenerTest : public testing::Test {
     digest.set.counted = counted;
     for (const NodeInfo& node : members) {
       const bool last = joins && &node == &members.back();
-      const std::uint64_t age = node.key == joiner_.key ? 5 : digest.set.members.size() + 1;
+      const auto given = ages_.find(node.key);
+      const std::uint64_t age =
+          given != ages_.end() ? given->second : digest.set.members.size() + 1;
       digest.set.members.push_back(
           Member{node, last ? MemberState::joining : MemberState::up, age});
     }
@@ -103,6 +105,7 @@ class ListenerTest : public testing::Test {
   ControlPlane plane_{now_, config(self_, false)};
   std::vector<NodeInfo> three_{first_, second_, self_};
   std::vector<NodeInfo> four_{first_, second_, self_, joiner_};
+  std::map<NodeKey, std::uint64_t> ages_{{joiner_.key, 5}};  // otherwise the place in the list
   std::vector<Parting> parted_;
   std::vector<ControlOutput> looked_;
   KeySet dead_;                // that the digests name
@@ -254,6 +257,41 @@ TEST_F(ListenerTest, TheSetOfAReplacedIncarnationIsNotAdopted) {
   EXPECT_EQ(plane_.members(), before);
   EXPECT_FALSE(downed_);
   EXPECT_TRUE(plane_.marks().has(Mark::old_incarnation_refused));
+}
+
+// The first member has been restarted with its clock behind, and this node has missed that.
+class LowerIncarnationTest : public ListenerTest {
+ protected:
+  LowerIncarnationTest() {
+    hear(first_, 1, 5, three_, false, true);
+    while (!has_event("failure.reach") && now_ < Time{} + 10s)
+      hear_brief(second_, 1, 5, true);
+  }
+
+  [[nodiscard]] bool has_event(std::string_view name) const {
+    return std::ranges::any_of(looked_, [name](const ControlOutput& output) {
+      const auto* event = std::get_if<Event>(&output);
+      return event != nullptr && event->name == name;
+    });
+  }
+};
+
+TEST_F(LowerIncarnationTest, WithALaterSetItProvesTheSilentOneAtItsAddressDead) {
+  const NodeInfo restarted = info("a", 4, "a");
+  hear_brief(restarted, 2, 7, true);
+  EXPECT_TRUE(has_event("failure.dead"));
+  ages_ = {{second_.key, 2}, {self_.key, 3}, {restarted.key, 7}};
+  hear(restarted, 2, 7, {second_, self_, restarted}, false, true);
+  EXPECT_NE(find_member(plane_.members(), restarted.key), nullptr);
+  EXPECT_FALSE(downed_);
+}
+
+TEST_F(LowerIncarnationTest, WithAnEarlierSetOrAtAnotherAddressItProvesNothing) {
+  ASSERT_TRUE(has_event("failure.reach"));
+  hear_brief(info("a", 4, "a"), 1, 4, true);
+  EXPECT_FALSE(has_event("failure.dead"));
+  hear_brief(info("a", 3, "elsewhere"), 2, 7, true);
+  EXPECT_FALSE(has_event("failure.dead"));
 }
 
 // Found by the simulator: a control loop that comes late hears of all of it at once, and the table
