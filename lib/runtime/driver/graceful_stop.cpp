@@ -241,8 +241,8 @@ bool GracefulStop::awaits_unawaited_handlers(DataParts& parts) {
   for (EntityKind& kind : parts.entities.table.kinds()) kind.hold_timers(now);
   const Time patient_until = parts.entities.deadlines.patient_until();
   unawaited_until_ = std::min(unawaited_until_, patient_until != kNever
-                                              ? patient_until
-                                              : now + parts.context.config.handoff_timeout);
+                                                    ? patient_until
+                                                    : now + parts.context.config.handoff_timeout);
   return now < unawaited_until_ && runs_unawaited_handler(parts.entities.table);
 }
 
