@@ -88,6 +88,8 @@ class Membership {
 
   [[nodiscard]] const MemberSet& set() const { return set_; }
   [[nodiscard]] bool in_set() const { return find_member(set_, config_.self) != nullptr; }
+  // Whether a list with a later stamp contradicts what this node knows to be committed.
+  [[nodiscard]] bool forks(const MemberSet& newer) const;
   // Sets older than this node's, which change nothing.
   [[nodiscard]] std::uint64_t ignored_old() const { return ignored_old_; }
   [[nodiscard]] const Marks& marks() const { return rare_; }
@@ -100,7 +102,6 @@ class Membership {
   void merge_equal(const MemberSet& other, std::vector<Output>& out);
   void decide(const Decide& input, std::vector<Output>& out);
   void note_committed();
-  [[nodiscard]] bool forks(const MemberSet& newer) const;
   void note_removal(std::vector<Output>& out);
   bool try_count(const Wishes& wishes, std::vector<Output>& out);
   bool change(const Wishes& wishes, std::vector<Output>& out);

@@ -43,8 +43,34 @@ void Deaths::believe(NodeKey node, const std::string& why) {
   if (contains(liveness_.dead(), node)) liveness_.add_unproven(node);
 }
 
-// Returns false for what an older incarnation says, and for a second node of one name.
-bool Deaths::note_incarnation(const NodeInfo& node, Credentials shown) {
+bool Deaths::is_heard(NodeKey node) const {
+  return !contains(liveness_.dead(), node) &&
+         liveness_.detector().reach(node) == failure::Reach::reachable;
+}
+
+// Whether `node` started after `known`. A restart with the clock behind gives a lower number, so at
+// one address the order of their admissions overrules the numbers.
+Identity Deaths::order_of(const NodeInfo& node, const MemberSet* theirs,
+                          const NodeInfo& known) const {
+  const bool is_lower = node.incarnation < known.incarnation;
+  if (theirs == nullptr || known.peer != node.peer)
+    return is_lower ? Identity::refused : Identity::current;
+  const MemberSet& mine = roster_.set();
+  const Member* const member = find_member(mine, known.key);
+  const std::uint64_t known_age = member != nullptr ? member->age : 0;
+  if (!is_lower) {
+    const bool predates = theirs->stamp < mine.stamp && theirs->stamp.number < known_age;
+    return predates ? Identity::refused : Identity::current;
+  }
+  if (theirs->stamp <= mine.stamp || is_heard(known.key)) return Identity::refused;
+  if (is_brief(*theirs)) return Identity::needs_list;
+  const Member* const successor = find_member(*theirs, node.key);
+  const bool follows = successor != nullptr && successor->age > known_age &&
+                       !takes_part(mine, node.key) && !roster_.core().forks(*theirs);
+  return follows ? Identity::current : Identity::refused;
+}
+
+Identity Deaths::note_incarnation(const NodeInfo& node, Credentials shown) {
   if (node.name == context_.config.self.name) {
     // At another address it is a copy of our name and proves nothing while we live, unless the
     // others gave us up for it.
@@ -52,35 +78,30 @@ bool Deaths::note_incarnation(const NodeInfo& node, Credentials shown) {
     if (!successor) ++context_.ignored.duplicate_name;
     if (successor && node.incarnation > context_.config.self.incarnation)
       outbox_.down_self("newer incarnation");
-    return false;
+    return Identity::refused;
   }
   const MemberSet& set = roster_.set();
   // Of one name there is one incarnation in a list.
-  if (set.counted && find_member(set, node.key) != nullptr) return true;
+  if (set.counted && find_member(set, node.key) != nullptr) return Identity::current;
   KeySet counted = keys_of(set.members);
   for (const NodeKey key : set.previous) insert(counted, key);
   for (const NodeKey key : counted) {
     const NodeInfo* known = directory_.info_of(key);
     if (known == nullptr || key == node.key || known->name != node.name) continue;
-    const bool moved = known->peer != node.peer;
-    const bool heard = !contains(liveness_.dead(), key) &&
-                       liveness_.detector().reach(key) == failure::Reach::reachable;
-    // A restart with the clock behind gives a lower number, which the others may have admitted.
-    const bool took_over = shown.up_to_date && !moved && !heard;
-    if (known->incarnation > node.incarnation && !took_over) {
+    if (const Identity order = order_of(node, shown.set, *known); order != Identity::current) {
       ++context_.ignored.old_incarnation;
       context_.rare.hit(Mark::old_incarnation_refused);
-      return false;
+      return order;
     }
     // Another machine of the same name is no proof while the first one is heard.
-    if (moved && heard) {
+    if (known->peer != node.peer && is_heard(key)) {
       ++context_.ignored.duplicate_name;
-      return false;
+      return Identity::refused;
     }
     context_.rare.hit_if(!contains(liveness_.dead(), key), Mark::incarnation_ended);
     learn(key, "newer incarnation");
   }
-  return true;
+  return Identity::current;
 }
 
 void Deaths::down_by_name(const std::string& name, const std::string& actor) {

@@ -1,6 +1,7 @@
 // Proofs that an incarnation has ended, and what follows from them.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "runtime/control/connections.hpp"
@@ -16,8 +17,14 @@ namespace shardbus::control {
 
 // What a node's message shows of its place in this cluster.
 struct Credentials {
-  bool admitted = false;    // the others have taken it for a member
-  bool up_to_date = false;  // its member set is this node's, or a later one
+  bool admitted = false;           // the others have taken it for a member
+  const MemberSet* set = nullptr;  // its version, which may be brief; null: it is no member yet
+};
+
+enum class Identity : std::uint8_t {
+  current,
+  refused,     // an earlier incarnation, or a second node of one name
+  needs_list,  // which would show whether it was admitted after the known incarnation
 };
 
 class Deaths {
@@ -28,10 +35,14 @@ class Deaths {
   void learn(NodeKey node, const std::string& why);
   // As `learn`, but on the word of an operator or another member, which may be wrong.
   void believe(NodeKey node, const std::string& why);
-  bool note_incarnation(const NodeInfo& node, Credentials shown);
+  Identity note_incarnation(const NodeInfo& node, Credentials shown);
   void down_by_name(const std::string& name, const std::string& actor);
 
  private:
+  [[nodiscard]] Identity order_of(const NodeInfo& node, const MemberSet* theirs,
+                                  const NodeInfo& known) const;
+  [[nodiscard]] bool is_heard(NodeKey node) const;
+
   ControlContext& context_;
   Outbox& outbox_;
   const Directory& directory_;

@@ -98,9 +98,14 @@ bool DigestIntake::check_identity(const Digest& digest) {
   const MemberSet& mine = roster_.set();
   const bool as_mine = is_brief(digest.set) && digest.set.stamp == mine.stamp;
   const bool ours = digest.cluster_id == roster_.cluster_id();
-  return deaths_.note_incarnation(
+  const Identity identity = deaths_.note_incarnation(
       digest.from, {.admitted = ours && takes_part(as_mine ? mine : digest.set, digest.from.key),
-                    .up_to_date = ours && digest.set.stamp >= mine.stamp});
+                    .set = ours && digest.set.stamp.number > 0 ? &digest.set : nullptr});
+  if (identity == Identity::needs_list) {
+    directory_.remember(digest.from);
+    gossip_.ask_for_set(digest.from.key);
+  }
+  return identity == Identity::current;
 }
 
 // A firewall that rejects connections makes a minority take all others for dead. Believing it

@@ -264,8 +264,7 @@ class LowerIncarnationTest : public ListenerTest {
  protected:
   LowerIncarnationTest() {
     hear(first_, 1, 5, three_, false, true);
-    while (!has_event("failure.reach") && now_ < Time{} + 10s)
-      hear_brief(second_, 1, 5, true);
+    while (!has_event("failure.reach") && now_ < Time{} + 10s) hear_brief(second_, 1, 5, true);
   }
 
   [[nodiscard]] bool has_event(std::string_view name) const {
@@ -274,24 +273,53 @@ class LowerIncarnationTest : public ListenerTest {
       return event != nullptr && event->name == name;
     });
   }
+
+  // From `node`, which the version `age` admitted in place of the first member.
+  void hear_admitted(const NodeInfo& node, std::uint64_t term, std::uint64_t number,
+                     std::uint64_t age) {
+    ages_ = {{second_.key, 2}, {self_.key, 3}, {node.key, age}};
+    hear(node, term, number, {second_, self_, node}, false, true);
+  }
+
+  NodeInfo lower_ = info("a", 4, "a");
 };
 
-TEST_F(LowerIncarnationTest, WithALaterSetItProvesTheSilentOneAtItsAddressDead) {
-  const NodeInfo restarted = info("a", 4, "a");
-  hear_brief(restarted, 2, 7, true);
+TEST_F(LowerIncarnationTest, ItsLaterAdmissionProvesTheSilentOneAtItsAddressDead) {
+  hear_brief(lower_, 2, 7, true);
+  EXPECT_FALSE(has_event("failure.dead"));
+  EXPECT_THAT(sent_to(lower_), testing::SizeIs(1));  // which asks for the list
+  hear_admitted(lower_, 2, 7, 7);
   EXPECT_TRUE(has_event("failure.dead"));
-  ages_ = {{second_.key, 2}, {self_.key, 3}, {restarted.key, 7}};
-  hear(restarted, 2, 7, {second_, self_, restarted}, false, true);
-  EXPECT_NE(find_member(plane_.members(), restarted.key), nullptr);
+  EXPECT_NE(find_member(plane_.members(), lower_.key), nullptr);
   EXPECT_FALSE(downed_);
 }
 
 TEST_F(LowerIncarnationTest, WithAnEarlierSetOrAtAnotherAddressItProvesNothing) {
   ASSERT_TRUE(has_event("failure.reach"));
-  hear_brief(info("a", 4, "a"), 1, 4, true);
+  hear_brief(lower_, 1, 4, true);
   EXPECT_FALSE(has_event("failure.dead"));
-  hear_brief(info("a", 3, "elsewhere"), 2, 7, true);
+  EXPECT_THAT(sent_to(lower_), testing::IsEmpty());
+  hear_admitted(info("a", 3, "elsewhere"), 2, 7, 7);
   EXPECT_FALSE(has_event("failure.dead"));
+}
+
+// It had won a term without this node before it died, and its digests were held up.
+TEST_F(LowerIncarnationTest, AHigherTermOfARealPredecessorProvesNothing) {
+  const MemberSet before = plane_.members();
+  hear_admitted(lower_, 2, 7, 1);
+  EXPECT_FALSE(has_event("failure.dead"));
+  hear_admitted(lower_, 3, 7, 4);  // which the committed version 5 contradicts
+  EXPECT_FALSE(has_event("failure.dead"));
+  EXPECT_EQ(plane_.members(), before);
+  EXPECT_FALSE(downed_);
+}
+
+TEST_F(LowerIncarnationTest, ADelayedDigestOfItsPredecessorDoesNotEndIt) {
+  hear_admitted(lower_, 2, 7, 7);
+  hear_brief(first_, 1, 5, true);
+  EXPECT_FALSE(has_event("failure.dead"));
+  hear_brief(info("a", 6, "a"), 2, 9, true);
+  EXPECT_TRUE(has_event("failure.dead"));
 }
 
 // Found by the simulator: a control loop that comes late hears of all of it at once, and the table
