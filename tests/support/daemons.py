@@ -37,11 +37,18 @@ def environment(**more):
 def read_line(stream, what, patience=PATIENCE):
     """Gives the next line of a pipe; fails if it ends or if none comes in time."""
     deadline = time.monotonic() + patience
-    with selectors.DefaultSelector() as selector:
-        selector.register(stream, selectors.EVENT_READ)
-        if not selector.select(max(0, deadline - time.monotonic())):
-            raise TimeoutError(f"{what} printed no line in {patience} s")
-    line = stream.readline()
+    os.set_blocking(stream.fileno(), False)
+    try:
+        line = stream.readline()  # it may be in the stream's buffer, which a selector does not see
+    finally:
+        os.set_blocking(stream.fileno(), True)
+    if not line:
+        with selectors.DefaultSelector() as selector:
+            selector.register(stream, selectors.EVENT_READ)
+            if not selector.select(max(0, deadline - time.monotonic())):
+                raise TimeoutError(f"{what} printed no line in {patience} s")
+    if not line.endswith("\n"):
+        line += stream.readline()
     assert line, f"{what} ended instead of printing a line"
     return line.rstrip("\n")
 
