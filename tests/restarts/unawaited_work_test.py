@@ -44,7 +44,7 @@ class Site(Cluster):
         class Desk(Counter):
             def work(self):
                 site.begun.append(self.ctx.id)
-                if len(site.begun) > len(IDS):
+                if len(site.begun) > len(IDS) and set(site.begun) == set(IDS):
                     site.busy.set()
                 time.sleep(HANDLER_SECONDS)
                 self.state += 1
