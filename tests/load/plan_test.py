@@ -26,7 +26,9 @@ def test_the_plan_forecasts_load_and_advises_on_a_hot_key():
         cluster.naps = {b"\xff hot": 30}
         cluster.send(rate=20)
 
-        plan = plan_with(cluster, lambda plan: plan["hot"])
+        # A key's rate has its own window, and looks harmless until that is full enough.
+        plan = plan_with(cluster, lambda plan: any(
+            one["remedy"] != "isolate" for one in plan["hot"]))
         (hot,) = plan["hot"]
         assert (hot["key"], hot["remedy"]) == ({"$bin": "ff20686f74"}, "single-flight")
         assert plan["moves"] == [] and plan["load_types"] == [{"type": "nap", "note": ""}]
