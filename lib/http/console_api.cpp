@@ -128,7 +128,7 @@ Json change_of(const Target& request) {
                                                    "'; use pause, resume, replay, retry or skip"});
   }
   Json change = {{"action", action}};
-  for (const char* const name : {"receiver", "source", "id"}) {
+  for (const char* const name : {"receiver", "source", "id", "notice"}) {
     if (const auto value = parameter(request, name)) change[name] = *value;
   }
   if (action == "skip") {

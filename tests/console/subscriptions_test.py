@@ -5,10 +5,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import shardbus
 from browser import Browser
+from cluster import Cluster
 from daemons import BIN, PATIENCE, environment
-from failing_ledger import parked_ledger, wait_for_parked
+from failing_ledger import Account, parked_ledger, wait_for_parked
 from failing_shop import ADMIN_TOKEN, SECRET_SHOWN, token_flags
+from http_cluster import HTTP
 from selenium.webdriver.common.keys import Keys
 
 IDS: list[str | bytes] = [
@@ -89,6 +92,37 @@ def test_buttons_change_a_subscription(browser, tmp_path):
         node.kill()
         press(browser, "#subscriptions", "Pause")
         browser.wait_for_text("#subscriptions-outcome", "was not confirmed: connection failed")
+
+
+@shardbus.define("ledger", shards=2)
+class ForgetfulLedger:
+    state: int = 0
+
+    @shardbus.subscribes("account", on_notice="forget")
+    def record(self, item):
+        self.state += 1
+
+    def forget(self, notice):
+        raise ValueError("not yet")
+
+
+@pytest.mark.parametrize("buttons", ["true", "false"])
+def test_a_failing_notice_is_skipped_by_its_name(browser, tmp_path, buttons):
+    flags = [*token_flags(tmp_path), "--http-allow-changes", buttons]
+    with Cluster(*HTTP, "--store", "memory", *flags) as cluster:
+        node = cluster.add("a")
+        worker = cluster.worker(node, [Account, ForgetfulLedger])
+        cluster.wait(types=["account", "ledger"])
+        worker.entity("account", "ann").ask("pay", [1], PATIENCE)
+        node.ctl_json("subscriptions", "wait", "ledger", "account")
+        node.ctl_json("subscriptions", "replay", "ledger", "account", "--yes")
+        open_panel(browser, node)
+        row = browser.wait_for_row("#parked", Source="account/ann")
+        if buttons == "true":
+            assert "the notice replayed" in press(browser, "#parked", "Skip", confirms=True)
+        else:
+            paste(node, row["Give the event up"])
+        wait_for_parked(node, 0)
 
 
 @pytest.mark.full

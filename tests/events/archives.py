@@ -29,6 +29,8 @@ class Archived:
             raise ValueError(f"cannot keep {text}")
 
     def note(self, notice: shardbus.SubscriptionNotice):
+        if notice.kind in broken:
+            raise ValueError(f"cannot note {notice.kind}")
         self.state.append(f"({notice.kind} {notice.revision})")
 
     @shardbus.read_only

@@ -300,3 +300,23 @@ def test_a_skip_during_a_pause_is_shown_until_it_takes_effect(node, rooms):
         assert "has been given up" in shown and "subscriptions skip resting" not in shown
         operate(node, "resume", "resting", "idle")
         await_kept(node, "resting", "a", [1, 3])
+
+
+def test_the_skip_of_an_event_does_not_give_up_a_notice_at_its_revision(node, rooms):
+    room = rooms("again")("a")
+    broken.update({"bad", "replayed"})
+    post(room, 1, "bad", 3)
+    with hosting(node, archive("wary", "again", on_notice="note")):
+        await_row(node, "wary", parked=1)
+        refused = node.ctl("subscriptions", "skip", "wary", "again", "a", "2", "--notice=erased")
+        assert refused.returncode != 0
+        operate(node, "replay", "wary", "again", "--yes")
+        wait_until(lambda: "cannot note replayed" in node.ctl("subscriptions").stdout,
+                   "the notice fails", TIMEOUT)
+        refused = node.ctl("subscriptions", "skip", "wary", "again", "a", "2")
+        assert refused.returncode == 1 and "the notice `replayed`" in refused.stderr
+        shown = node.ctl("subscriptions").stdout
+        assert "subscriptions skip --notice replayed wary again a 2" in shown
+        broken.remove("bad")
+        operate(node, "skip", "--notice", "replayed", "wary", "again", "a", 2)
+        await_kept(node, "wary", "a", [1, 1, "bad", 3])

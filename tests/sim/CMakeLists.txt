@@ -231,6 +231,9 @@ shardbus_seeds(member_after_done --sticky-workers --worker-slots --seed 52103554
 # In this one a node restarts with its clock behind, while the only other survivor is cut off.
 shardbus_seeds(lower_incarnation --refusals --enqueue --watches --seed 814671078478 --seeds 1)
 
+# In this one the skip of an event arrives when the notice of a replay has failed at its revision.
+shardbus_seeds(skip_after_replay --subscriptions --splits --rollbacks --seed 592042910986 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

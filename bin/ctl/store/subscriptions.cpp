@@ -18,14 +18,15 @@ struct SubscriptionArguments {
     return "the subscription of " + receiver + " to " + source;
   }
   [[nodiscard]] std::string parked_name() const {
-    const std::string event = revision == 0 ? "" : "revision " + std::to_string(revision) + " of ";
+    std::string event = revision == 0 ? "" : "revision " + std::to_string(revision) + " of ";
+    if (!notice.empty()) event = "the notice " + notice + " at " + event;
     return printable(event + source + "/" + id + " for " + receiver);
   }
   [[nodiscard]] Json request() const {
     return {{"receiver", id_json(receiver)}, {"source", id_json(source)}};
   }
 
-  std::string receiver, source, id;
+  std::string receiver, source, id, notice;
   std::uint64_t revision = 0;
   bool yes = false;
 };
@@ -80,7 +81,9 @@ std::string render_parked(const Json& row, const Json& failure) {
   if (failure.value("skipped", false))
     return text + "  that event has been given up; the source goes on when delivery does\n";
   if (id.find('\0') != std::string::npos) return text;  // no argument can hold it
+  const std::string notice = failure.value("notice", "");
   return text + "  fix the cause, or give up what has failed: shardbusctl subscriptions skip " +
+         (notice.empty() ? "" : "--notice " + shell_word(notice) + " ") +
          (id.starts_with('-') ? "-- " : "") + shell_word(row.at("receiver").get<std::string>()) +
          " " + source + " " + revision + "\n";
 }
@@ -112,6 +115,7 @@ void change_subscription(const Globals& globals, const SubscriptionAction& actio
   request["action"] = action.name;
   if (action.takes_id()) request["id"] = id_json(given.id);
   if (given.revision != 0) request["revision"] = given.revision;
+  if (!given.notice.empty()) request["notice"] = given.notice;
   Session session(globals);
   try {
     session.ask_node("", "change_subscription", request);
@@ -223,8 +227,11 @@ void add_subscriptions(CLI::App& app, const Globals& globals) {
   for (const SubscriptionAction& action : kSubscriptionActions) {
     CLI::App& command = add_for_subscription(parent, action.name, action.help, *given);
     if (action.takes_id()) command.add_option("id", given->id, "The parked source.")->required();
-    if (action.name == "skip")
+    if (action.name == "skip") {
       command.add_option("revision", given->revision, "The event, as listed.")->required();
+      command.add_option("--notice", given->notice, "The notice that fails, if it is no event.")
+          ->check(CLI::IsMember({"erased", "expired", "changed", "replayed"}));
+    }
     if (action.risk != nullptr) command.add_flag("--yes", given->yes, "Do not ask first.");
     command.callback([&globals, &action, given] { change_subscription(globals, action, *given); });
   }

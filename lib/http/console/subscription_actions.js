@@ -8,8 +8,8 @@ import { showName } from "./text.js";
 
 /** @import {Column} from "./table.js" */
 /** @import {Bytes, Subscription} from "./types.js" */
-/** @typedef {{action: keyof typeof ACTIONS, id?: Bytes, revision?: number}} Change */
 /**
+ * @typedef {{action: keyof typeof ACTIONS, id?: Bytes, revision?: number, notice?: string}} Change
  * @typedef {<Row extends Subscription>(title: string, changeOf: (row: Row) => Change)
  *   => Column<Row>} ActionColumn
  */
@@ -18,7 +18,7 @@ const ACTIONS = {
   pause: { label: "Pause", done: "Paused", risk: "" },
   resume: { label: "Resume", done: "Resumed", risk: "" },
   retry: { label: "Retry", done: "Retrying", risk: "" },
-  skip: { label: "Skip", done: "Skipping", risk: "Its receiver will not get that event." },
+  skip: { label: "Skip", done: "Skipping", risk: "Its receiver will not get it." },
   replay: {
     label: "Replay",
     done: "Replaying",
@@ -27,8 +27,9 @@ const ACTIONS = {
 };
 
 /** @param {Subscription} row @param {Change} change */
-function targetOf(row, { id, revision }) {
-  const event = revision === undefined ? "" : `event ${revision} of `;
+function targetOf(row, { id, revision, notice }) {
+  const what = notice ? `the notice ${notice} at revision` : "event";
+  const event = revision === undefined ? "" : `${what} ${revision} of `;
   const source = id === undefined ? "" : `${showName(row.source)}/${showName(id)} in `;
   return `${event}${source}the subscription of ${nameOf(row)}`;
 }
@@ -38,16 +39,17 @@ export const commandColumn = (title, changeOf) => ({
   title,
   kind: "command",
   text(row) {
-    const { action, id, revision } = changeOf(row);
+    const { action, id, revision, notice } = changeOf(row);
     const words = [row.receiver, row.source, id, revision?.toString()]
       .flatMap((word) => (word === undefined ? [] : [word]));
-    return shardbusctl(`subscriptions ${action}`, words) ?? "A shell cannot pass a zero byte.";
+    const command = `subscriptions ${action}${notice ? ` --notice ${notice}` : ""}`;
+    return shardbusctl(command, words) ?? "A shell cannot pass a zero byte.";
   },
 });
 
 /** @param {string} node @param {Subscription} row @param {Change} change */
 async function submit(node, row, change) {
-  const { action, id, revision } = change;
+  const { action, id, revision, notice } = change;
   const { label, done, risk } = ACTIONS[action];
   const target = targetOf(row, change);
   if (risk && !confirm(`${label} ${target}? ${risk}`)) return;
@@ -61,6 +63,7 @@ async function submit(node, row, change) {
       source: showName(row.source),
       ...(id === undefined ? {} : { id: showName(id) }),
       ...(revision === undefined ? {} : { revision }),
+      ...(notice ? { notice } : {}),
     });
     setText(outcome, `${done} ${target}.`);
   } catch (error) {

@@ -51,7 +51,8 @@ function parkedTable(actionColumn, lookUp) {
       text: (row) => (row.skipped ? "Skipped, once delivery goes on" : showText(row.error)),
     },
     actionColumn("Retry now", ({ id }) => ({ action: "retry", id })),
-    actionColumn("Give the event up", ({ id, revision }) => ({ action: "skip", id, revision })),
+    actionColumn("Give the event up",
+      ({ id, revision, notice }) => ({ action: "skip", id, revision, notice })),
   ]);
 }
 

@@ -72,7 +72,7 @@
  *   waiting: {needs: Bytes, number: number | null, entities: number}[]}} TypeReleases
  *
  * @typedef {{id: Bytes, revision: number, attempts: number, error: Bytes,
- *   skipped: boolean}} ParkedSource
+ *   skipped: boolean, notice: string}} ParkedSource
  * @typedef {{receiver: Bytes, source: Bytes, method: Bytes, state: string, sources: number,
  *   events: number, lag_ms: number, more: boolean, parked: number,
  *   failures: ParkedSource[]}} Subscription

@@ -58,12 +58,13 @@ void write_lag(Survey& survey, bool more) {
   entry("parked").uint(lag.parked);
   entry("failures").array(lag.failures.size());
   for (const auto& [id, failure] : lag.failures) {
-    out.map(5);
+    out.map(6);
     entry("id").bin(id);
     entry("revision").uint(failure.revision);
     entry("attempts").uint(failure.attempts);
     entry("error").str(failure.error);
     entry("skipped").boolean(failure.skips);
+    entry("notice").str(one.spec.on_notice.empty() ? "" : failure.notice);
   }
 }
 

@@ -47,7 +47,8 @@ void Marks::set_origin(Record& record, const Subscription& subscription, Origin 
   put_row(parts_.table, record, own->row());
 }
 
-Status Marks::unpark(Record& record, const Delivery& command) {
+Status Marks::unpark(Record& record, const Delivery& command,
+                     const std::optional<std::string>& notice) {
   EntityPositions::Marked* const marked = EntityPositions::find(record, command.name);
   std::string scratch;
   const std::string source =
@@ -62,6 +63,13 @@ Status Marks::unpark(Record& record, const Delivery& command) {
     return {Errc::invalid_argument,
             source + " is parked at revision " + std::to_string(failure.revision) + ", and not " +
                 std::to_string(command.to.at.revision) + "; look at that event before you skip it"};
+  }
+  // After a replay or a purge, a notice can fail at the revision at which an event had failed.
+  if (skips && notice && *notice != failure.notice) {
+    return {Errc::invalid_argument,
+            source + " is parked at " +
+                (failure.notice.empty() ? "an event" : "the notice `" + failure.notice + "`") +
+                ", which this skip does not name; `shardbusctl subscriptions` shows the command"};
   }
   failure.skips = failure.skips || skips;
   failure.time_ms = 0;

@@ -21,6 +21,8 @@ struct SubscriptionAdmin::Request {
         request.id = in.bytes(wire::kEntityIdBytesMax);
       } else if (key == "revision") {
         request.revision = in.uint();
+      } else if (key == "notice") {
+        request.notice = in.text(wire::kTypeBytesMax);
       } else if (key == "local") {
         request.local = in.boolean();
       } else if (key == "from") {
@@ -48,7 +50,7 @@ struct SubscriptionAdmin::Request {
                                         "`; `shardbusctl subscriptions` lists them"};
   }
 
-  std::string receiver, source, action;
+  std::string receiver, source, action, notice;
   std::optional<std::string> id;
   std::uint64_t revision = 0;
   std::int64_t from_due = 0;
@@ -244,7 +246,10 @@ void SubscriptionAdmin::unpark(const Request& request, const ReplyAddress& to) {
                            request.receiver,
                            {},
                            {{.revision = request.revision}}};
-    parts_.ask({request.source, *request.id, kControlMethod, {}, command.headers()},
+    // Without a method for notices, a loss parks the source, and a plain skip accepts it.
+    const bool accepts_any = one->spec.on_notice.empty() && request.notice.empty();
+    const std::string notice(pack(accepts_any ? std::nullopt : std::optional(request.notice)));
+    parts_.ask({request.source, *request.id, kControlMethod, notice, command.headers()},
                kDefaultAskTimeout,
                [this, to](const ReplyView& reply) { answer(to, reply.status()); });
   });
