@@ -59,7 +59,9 @@ Identity Deaths::order_of(const NodeInfo& node, const MemberSet* theirs,
   const Member* const member = find_member(mine, known.key);
   const std::uint64_t known_age = member != nullptr ? member->age : 0;
   if (!is_lower) {
-    const bool predates = theirs->stamp < mine.stamp && theirs->stamp.number < known_age;
+    // A predecessor may have won a term that this node never saw, but so may a successor.
+    const bool predates =
+        theirs->stamp.number < known_age && (theirs->stamp < mine.stamp || is_heard(known.key));
     return predates ? Identity::refused : Identity::current;
   }
   if (theirs->stamp <= mine.stamp || is_heard(known.key)) return Identity::refused;

@@ -318,6 +318,8 @@ TEST_F(LowerIncarnationTest, ADelayedDigestOfItsPredecessorDoesNotEndIt) {
   hear_admitted(lower_, 2, 7, 7);
   hear_brief(first_, 1, 5, true);
   EXPECT_FALSE(has_event("failure.dead"));
+  hear_brief(first_, 3, 6, true);  // it had won a term without this node
+  EXPECT_FALSE(has_event("failure.dead"));
   hear_brief(info("a", 6, "a"), 2, 9, true);
   EXPECT_TRUE(has_event("failure.dead"));
 }
