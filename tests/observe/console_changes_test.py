@@ -44,6 +44,8 @@ def test_the_audit_log_names_a_skipped_event(tmp_path):
         assert change(node, "skip&id=ann&revision=2")[0] == 200
         record = node.daemon.wait_for_line("change_subscription")
         assert "change=skip receiver=ledger source=account revision=2 id=ann" in record
+        assert change(node, "skip&id=ann&revision=2&notice=erased")[0] == 400
+        node.daemon.wait_for_line("revision=2 notice=erased id=ann")
 
 
 def test_the_option_needs_an_admin_token():

@@ -11,9 +11,9 @@ namespace {
 struct AuditedArguments {
   // Of any type, because each method ignores the fields of the others.
   msgpack::object order, node, type, id, plan, actor, shard, to, numbers;
-  msgpack::object action, receiver, source, revision;
+  msgpack::object action, receiver, source, revision, notice;
   MSGPACK_DEFINE_MAP(order, node, type, id, plan, actor, shard, to, numbers, action, receiver,
-                     source, revision)
+                     source, revision, notice)
 };
 
 std::string audited_value(const msgpack::object& field) {
@@ -44,6 +44,7 @@ std::string audited_arguments(std::string_view method, std::string_view payload)
     add("receiver", given->receiver);
     add("source", given->source);
     add("revision", given->revision);
+    add("notice", given->notice);
   } else {
     add("order", given->order);
     add("node", given->node);
