@@ -41,13 +41,13 @@ def test_parked_sources_stay_text_and_their_commands_work(browser: Browser, tmp_
         browser.wait_for_row("#subscriptions", Receiver="ledger", Source="account",
                              Method="record", Parked="13", **{"Waiting events": "26"})
         rows = {row["Source"]: row for row in browser.table("#parked")}
-        assert "zero byte" in rows.pop(r"account/pause\x00x")["Give the event up"]
+        assert "zero byte" in rows.pop(r"account/pause\x00x")["Give up"]
         browser.find("#parked button").send_keys(Keys.TAB)
         selected = browser.run("return getSelection().toString()")
         assert selected == browser.table("#parked")[0]["Retry now"]
         paste(node, selected)
         for row in rows.values():
-            paste(node, row["Give the event up"])
+            paste(node, row["Give up"])
         wait_for_parked(node, 1)
         assert browser.messages() == []
 
@@ -121,7 +121,7 @@ def test_a_failing_notice_is_skipped_by_its_name(browser, tmp_path, buttons):
         if buttons == "true":
             assert "the notice replayed" in press(browser, "#parked", "Skip", confirms=True)
         else:
-            paste(node, row["Give the event up"])
+            paste(node, row["Give up"])
         wait_for_parked(node, 0)
 
 

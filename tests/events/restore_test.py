@@ -78,7 +78,7 @@ def skip_lost(node, name, entity, applied):
 
     found = wait_until(failure, f"{name} is parked at a loss", TIMEOUT)
     assert f"has applied revision {applied}," in found["error"]
-    operate(node, "skip", name, "room", entity, found["revision"])
+    operate(node, "skip", "--notice", "changed", name, "room", entity, found["revision"])
     operate(node, "wait", name, "room")
 
 
@@ -127,7 +127,7 @@ def test_a_source_that_a_restore_has_removed_is_noticed(split):
     await_kept(node, "total", "all", [1, 2, "(changed 0)"])
     (failure,) = await_row(node, "strict", parked=1)["failures"]
     assert failure["id"] == "new" and failure["error"].startswith("history_changed")
-    operate(node, "skip", "strict", "room", "new", failure["revision"])
+    operate(node, "skip", "--notice", "changed", "strict", "room", "new", failure["revision"])
     operate(node, "wait", "strict", "room")
     operate(node, "recheck", "copy", "room")
     operate(node, "wait", "copy", "room")

@@ -127,7 +127,7 @@ def test_a_replay_does_not_pass_over_events_that_were_never_delivered(node):
         await_row(node, "copy", state="running")
         post(node.client.entity("brief", "b"), "later")
         await_kept(node, "copy", "b", ["later"])
-        operate(node, "skip", "copy", "brief", "a", 3)
+        operate(node, "skip", "--notice", "expired", "copy", "brief", "a", 3)
         await_kept(node, "copy", "a", [1, 2, 7])
 
 

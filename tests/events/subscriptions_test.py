@@ -135,7 +135,12 @@ def test_a_trimmed_start_is_no_silent_gap(node, rooms):
         await_kept(node, "easy", "a", [4])
         (failure,) = await_row(node, "strict", parked=1)["failures"]
         assert "history_expired" in failure["error"] and kept(node, "strict", "a") == []
-        operate(node, "skip", "strict", "short", "a", failure["revision"])
+        # A skip that was meant for one event must not accept a loss of many at its revision.
+        words = ("strict", "short", "a", str(failure["revision"]))
+        refused = node.ctl("subscriptions", "skip", *words)
+        assert refused.returncode == 1 and "the notice `expired`" in refused.stderr
+        assert f"skip --notice expired {' '.join(words)}" in node.ctl("subscriptions").stdout
+        operate(node, "skip", "--notice", "expired", *words)
         await_kept(node, "strict", "a", [4])
 
 

@@ -79,7 +79,7 @@ std::string render_parked(const Json& row, const Json& failure) {
                      " at revision " + revision + " (attempt " + failure.at("attempts").dump() +
                      "): " + printable(failure.at("error").get<std::string>()) + "\n";
   if (failure.value("skipped", false))
-    return text + "  that event has been given up; the source goes on when delivery does\n";
+    return text + "  it has been given up; the source goes on when delivery does\n";
   if (id.find('\0') != std::string::npos) return text;  // no argument can hold it
   const std::string notice = failure.value("notice", "");
   return text + "  fix the cause, or give up what has failed: shardbusctl subscriptions skip " +
@@ -229,7 +229,7 @@ void add_subscriptions(CLI::App& app, const Globals& globals) {
     if (action.takes_id()) command.add_option("id", given->id, "The parked source.")->required();
     if (action.name == "skip") {
       command.add_option("revision", given->revision, "The event, as listed.")->required();
-      command.add_option("--notice", given->notice, "The notice that fails, if it is no event.")
+      command.add_option("--notice", given->notice, "The kind of the notice or loss, as listed.")
           ->check(CLI::IsMember({"erased", "expired", "changed", "replayed"}));
     }
     if (action.risk != nullptr) command.add_flag("--yes", given->yes, "Do not ask first.");

@@ -206,11 +206,12 @@ class Planner {
   }
 
   [[nodiscard]] Plan expire() const {
-    return jump(in_hole(last_missing()), "expired",
-                {Errc::history_expired,
-                 "the revisions " + std::to_string(reached_ + 1) + " to " +
-                     std::to_string(last_missing()) + " were trimmed or erased; skip them, " +
-                     (has_had_events() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
+    return jump(
+        in_hole(last_missing()), "expired",
+        {Errc::history_expired,
+         "the revisions " + std::to_string(reached_ + 1) + " to " + std::to_string(last_missing()) +
+             " were trimmed or erased; skip the notice `expired`, " +
+             (has_had_events() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
   }
 
   [[nodiscard]] Plan restart(const Position& to) const {
@@ -246,7 +247,7 @@ class Planner {
                      {Errc::history_changed,
                       "the receiver has applied revision " + std::to_string(last.revision) +
                           ", which the source's database has lost; repair the receiver and skip "
-                          "this, or handle notices"});
+                          "the notice `changed`, or handle notices"});
     plan.to = {to, cursor_.generation, cursor_.resets + 1};
     const bool keeps_place = !has_own_event() || Position::of(events_.front()) == cursor_.at;
     if (to.revision > reached_ && keeps_place) plan.to = plan.to.moved_to(cursor_.at);

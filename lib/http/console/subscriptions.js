@@ -51,7 +51,7 @@ function parkedTable(actionColumn, lookUp) {
       text: (row) => (row.skipped ? "Skipped, once delivery goes on" : showText(row.error)),
     },
     actionColumn("Retry now", ({ id }) => ({ action: "retry", id })),
-    actionColumn("Give the event up",
+    actionColumn("Give up",
       ({ id, revision, notice }) => ({ action: "skip", id, revision, notice })),
   ]);
 }

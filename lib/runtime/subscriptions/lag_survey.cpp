@@ -64,7 +64,7 @@ void write_lag(Survey& survey, bool more) {
     entry("attempts").uint(failure.attempts);
     entry("error").str(failure.error);
     entry("skipped").boolean(failure.skips);
-    entry("notice").str(one.spec.on_notice.empty() ? "" : failure.notice);
+    entry("notice").str(failure.notice);
   }
 }
 

@@ -47,8 +47,7 @@ void Marks::set_origin(Record& record, const Subscription& subscription, Origin 
   put_row(parts_.table, record, own->row());
 }
 
-Status Marks::unpark(Record& record, const Delivery& command,
-                     const std::optional<std::string>& notice) {
+Status Marks::unpark(Record& record, const Delivery& command, std::string_view notice) {
   EntityPositions::Marked* const marked = EntityPositions::find(record, command.name);
   std::string scratch;
   const std::string source =
@@ -64,8 +63,9 @@ Status Marks::unpark(Record& record, const Delivery& command,
             source + " is parked at revision " + std::to_string(failure.revision) + ", and not " +
                 std::to_string(command.to.at.revision) + "; look at that event before you skip it"};
   }
-  // After a replay or a purge, a notice can fail at the revision at which an event had failed.
-  if (skips && notice && *notice != failure.notice) {
+  // After a replay, a purge or a trim, a notice can fail at the revision at which an event had
+  // failed.
+  if (skips && notice != failure.notice) {
     return {Errc::invalid_argument,
             source + " is parked at " +
                 (failure.notice.empty() ? "an event" : "the notice `" + failure.notice + "`") +

@@ -17,9 +17,9 @@ class Marks {
   // Null if the source has none for its present receiver.
   static Origin* origin(Record& record, const Subscription& subscription);
   void set_origin(Record& record, const Subscription& subscription, Origin value);
-  // An operator's retry or skip. `notice` is the kind that the skip names: empty for an event, and
-  // absent if the receiver handles none. Errors: invalid_argument.
-  Status unpark(Record& record, const Delivery& command, const std::optional<std::string>& notice);
+  // An operator's retry or skip. `notice` is the kind that the skip names, and empty for an event.
+  // Errors: invalid_argument.
+  Status unpark(Record& record, const Delivery& command, std::string_view notice);
   // These two also trim what no mark needs any more. A mark stays while much of that is left.
   void save(Record& record, const Mark& mark);
   void remove(Record& record, const std::string& receiver);

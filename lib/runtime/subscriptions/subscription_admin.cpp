@@ -246,9 +246,7 @@ void SubscriptionAdmin::unpark(const Request& request, const ReplyAddress& to) {
                            request.receiver,
                            {},
                            {{.revision = request.revision}}};
-    // Without a method for notices, a loss parks the source, and a plain skip accepts it.
-    const bool accepts_any = one->spec.on_notice.empty() && request.notice.empty();
-    const std::string notice(pack(accepts_any ? std::nullopt : std::optional(request.notice)));
+    const std::string notice(pack(request.notice));
     parts_.ask({request.source, *request.id, kControlMethod, notice, command.headers()},
                kDefaultAskTimeout,
                [this, to](const ReplyView& reply) { answer(to, reply.status()); });

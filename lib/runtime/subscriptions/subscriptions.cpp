@@ -199,7 +199,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     if (delivery->kind == Delivery::Kind::mark_if_missing && record.committed_revision > 0)
       return OwnedReply{};
     if (delivery->kind == Delivery::Kind::retry || delivery->kind == Delivery::Kind::skip) {
-      const auto notice = unpack<std::optional<std::string>>(letter.message().payload);
+      const auto notice = unpack<std::string>(letter.message().payload);
       const Status outcome = notice ? marks_.unpark(record, *delivery, *notice) : notice.error();
       return OwnedReply{outcome.code(), outcome.text()};
     }
