@@ -116,3 +116,29 @@ def test_each_handler_that_began_is_committed(url, kind, names, hooks, workers_s
         assert all("entity.forced_stop" not in node.log() for node in nodes)
     assert committed(url) == {entity: site.begun.count(entity) for entity in IDS}
     assert set(site.hooked) == (set(IDS) if hooks else set())
+
+
+def test_a_stuck_handler_of_a_timer_does_not_make_the_stop_miss_its_deadline(tmp_path):
+    begun, released = threading.Event(), threading.Event()
+
+    @shardbus.define("desk", shards=4)
+    class Desk(Counter):
+        def tick(self):
+            self.state += 1
+            self.ctx.set_timer("once", 0.01, "ticked")
+
+        def ticked(self):
+            begun.set()
+            released.wait(PATIENCE)
+            self.state += 1
+
+    url = f"sqlite:{tmp_path}/db"
+    with Cluster("--builtin-types=false", *PATIENT, "--leave-timeout=8s", "--store", url) as site:
+        (node,) = site.start("a")
+        site.worker(node, [Desk])
+        site.callback(released.set)
+        node.ask("desk", IDS[0], "tick")
+        assert begun.wait(PATIENCE)
+        assert node.stop() == 0
+        assert "membership.left_unheard" not in node.log()
+    assert committed(url)[IDS[0]] == 1
