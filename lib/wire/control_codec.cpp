@@ -166,9 +166,7 @@ void write(Writer& out, const RegionReport& m) {
     for (ShardRow row = starts[i]; row != end; ++row) write_row(out, *row, keys);
   }
   if (has_maps) write_type_maps(out, m.maps);
-  if (!has_keeps) return;
-  out.array(m.keeps.size());
-  for (const std::string& type : m.keeps) out.str(type);
+  if (has_keeps) write_type_names(out, m.keeps);
 }
 
 void read_report_type(Cursor& in, const KeyList& keys, std::vector<ReportedShard>& out) {
@@ -198,8 +196,7 @@ Errc read(const Envelope& in, RegionReport& out) {
   const std::uint32_t types = from.array(kTypesMax);
   for (std::uint32_t i = 0; i < types && from.ok(); ++i) read_report_type(from, keys, out.shards);
   if (in.body_items > 5) read_type_maps(from, out.maps);
-  if (in.body_items > 6)
-    read_list(from, kTypesMax, out.keeps, [&](std::string& type) { read_type(from, type); });
+  if (in.body_items > 6) read_type_names(from, out.keeps);
   return from.error();
 }
 
@@ -453,12 +450,13 @@ void read_repeats(Cursor& in, std::vector<Repeat>& out) {
 }
 
 void write(Writer& out, const Digest& m) {
-  const bool stops = m.stop != StopStage::none;
+  const bool has_types = !m.stop.served.empty() || !m.stop.unserved.empty();
+  const bool stops = has_types || m.stop.stage != StopStage::none;
   const bool busy = stops || m.busy;
   const bool repeats = busy || !m.repeats.empty();
   const bool traits = repeats || m.traits != NodeTraits{};
   out.envelope(Kind::digest, kDigestItems + (traits ? 1 : 0) + (repeats ? 1 : 0) + (busy ? 1 : 0) +
-                                 (stops ? 1 : 0));
+                                 (stops ? 1 : 0) + (has_types ? 2 : 0));
   out.str(m.cluster);
   out.uint(m.cluster_id);
   write_node(out, m.from);
@@ -476,7 +474,10 @@ void write(Writer& out, const Digest& m) {
   if (traits) write_traits(out, m.traits);
   if (repeats) write_repeats(out, m.repeats);
   if (busy) write_busy(out, m.busy.value_or(BusyReport{}));
-  if (stops) out.uint(static_cast<std::uint64_t>(m.stop));
+  if (stops) out.uint(static_cast<std::uint64_t>(m.stop.stage));
+  if (!has_types) return;
+  write_type_names(out, m.stop.served);
+  write_type_names(out, m.stop.unserved);
 }
 
 Errc read(const Envelope& in, Digest& out) {
@@ -499,9 +500,11 @@ Errc read(const Envelope& in, Digest& out) {
   if (in.body_items > kDigestItems + 1) read_repeats(from, out.repeats);
   if (in.body_items > kDigestItems + 2) read_busy(from, out.busy.emplace());
   if (in.body_items > kDigestItems + 3) {
-    out.stop = static_cast<StopStage>(std::min(from.uint(), std::uint64_t{3}));
+    out.stop.stage = static_cast<StopStage>(std::min(from.uint(), std::uint64_t{3}));
     if (out.busy == BusyReport{}) out.busy.reset();  // it only filled the position
   }
+  if (in.body_items > kDigestItems + 4) read_type_names(from, out.stop.served);
+  if (in.body_items > kDigestItems + 5) read_type_names(from, out.stop.unserved);
   return from.error();
 }
 

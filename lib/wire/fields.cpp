@@ -383,6 +383,15 @@ void read_type(Cursor& in, std::string& out) {
   if (in.ok() && out.empty()) in.fail();
 }
 
+void write_type_names(Writer& out, const std::vector<std::string>& types) {
+  out.array(static_cast<std::uint32_t>(types.size()));
+  for (const std::string& type : types) out.str(type);
+}
+
+void read_type_names(Cursor& in, std::vector<std::string>& out) {
+  read_list(in, kTypesMax, out, [&in](std::string& type) { read_type(in, type); });
+}
+
 void read_string(Cursor& in, std::size_t limit, std::string& out) {
   out = in.text(limit);
 }

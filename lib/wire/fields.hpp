@@ -96,6 +96,8 @@ std::uint16_t read_code(Cursor& in);
 void write_shard(Writer& out, const ShardName& shard);
 void read_shard(Cursor& in, ShardName& out);
 void read_type(Cursor& in, std::string& out);
+void write_type_names(Writer& out, const std::vector<std::string>& types);
+void read_type_names(Cursor& in, std::vector<std::string>& out);
 void read_string(Cursor& in, std::size_t limit, std::string& out);
 std::uint32_t read_shard_count(Cursor& in);
 // A shard number that its type's shard_count does not have is malformed.

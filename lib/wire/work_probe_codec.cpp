@@ -7,15 +7,6 @@ namespace {
 
 constexpr std::uint32_t kProbeItems = 10, kReportItems = 11;
 
-void write_type_names(Writer& to, const std::vector<std::string>& types) {
-  to.array(static_cast<std::uint32_t>(types.size()));
-  for (const std::string& type : types) to.str(type);
-}
-
-void read_type_names(Cursor& from, std::vector<std::string>& out) {
-  read_list(from, kTypesMax, out, [&from](std::string& type) { read_type(from, type); });
-}
-
 }  // namespace
 
 void encode(std::string& out, const WorkProbe& probe) {

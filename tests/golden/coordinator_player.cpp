@@ -17,6 +17,7 @@ ShardName shard(const std::string& text) {
 
 // view nodes=1,2:dead,3:unreachable,4:leaving,5:joining,6:idle,7:leaving:idle strict_homes=0|1
 //      hosts=cart/4,user/2/strict   (8:close has that feature)
+//      9:leaving:served and 10:leaving:unserved are working, and declare that for every type
 // decide term= | stop | tick
 // report N cart:0=owner@2/1/3 cart:1=sending@2/1/4>3   (the state of each shard, type size 2)
 //        keeps=cart
@@ -91,6 +92,11 @@ class CoordinatorPlayer final : public Player {
       if (is("joining")) peer.state = MemberState::joining;
       if (is("close")) peer.traits.features = {"close"};
       if (!is("idle")) peer.hosts = hosts;
+      if (is("served") || is("unserved")) {
+        peer.stop.stage = StopStage::working;
+        auto& types = is("served") ? peer.stop.served : peer.stop.unserved;
+        for (const HostedType& type : hosts) types.push_back(type.name);
+      }
       view.peers.push_back(peer);
     }
     return view;

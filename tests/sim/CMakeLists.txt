@@ -234,6 +234,15 @@ shardbus_seeds(lower_incarnation --refusals --enqueue --watches --seed 814671078
 # In this one the skip of an event arrives when the notice of a replay has failed at its revision.
 shardbus_seeds(skip_after_replay --subscriptions --splits --rollbacks --seed 592042910986 --seeds 1)
 
+# In these the whole cluster stops, and tells wait on one node while the workers are on another.
+shardbus_seeds(workers_elsewhere --subscriptions --splits --rollbacks --seed 42988150167 --seeds 1)
+shardbus_seeds(workers_elsewhere_slots --worker-slots --enqueue --versions
+               --seed 144078212804 --seeds 1)
+shardbus_seeds(workers_change_nodes --enqueue --versions --seed 113161610563 --seeds 1)
+
+# In this one a handler on a leaving node asks a shard whose owner has just lost its worker.
+shardbus_seeds(asks_stranded_shard --quiescent --seed 227909333653 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

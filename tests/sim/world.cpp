@@ -185,7 +185,7 @@ void World::begin_stop(Node& node) {
     // Otherwise `step_exit` declares the leave.
     const Time until = here(node) + config_.leave_timeout / 2;
     if (node.process == nullptr || node.data().parts().wind_down.step(until))
-      return node.driver->leave(here(node), node.stopping.stage);
+      return node.driver->leave(here(node), node.stopping.needs);
     ledger_.count("stops_that_wind_down");
   });
 }

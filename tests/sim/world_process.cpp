@@ -357,15 +357,15 @@ void World::announce(Node& node) {
 }
 
 void World::step_exit(Node& node) {
-  const StopStage before = node.stopping.stage;
+  const StopNeeds before = node.stopping.needs;
   node.next_stop_step = here(node) + runtime::GracefulStop::kStepInterval;
   node.process->pass(here(node),
                      [&] { node.stopping = node.stop.step(node.data(), node.stop_deadline); });
   // The workload's callbacks would otherwise keep the node busy with new asks.
   if (!node.takes_calls()) node.process->messenger->calling = false;
-  if (node.stopping.leaves && (node.stopping.stage != before || !node.driver->leaving()))
+  if (node.stopping.leaves && (node.stopping.needs != before || !node.driver->leaving()))
     run(node, Side::control,
-        [&node, this] { node.driver->leave(here(node), node.stopping.stage); });
+        [&node, this] { node.driver->leave(here(node), node.stopping.needs); });
   if (!node.stopping.done) return;
   if (node.stop.waits_for().empty()) {
     ledger_.count("complete_stops");

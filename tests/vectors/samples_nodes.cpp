@@ -140,8 +140,10 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
   samples.add("down", control(DownRequest{b}));
   samples.add("digest", control(sample_digest()));
   Digest stopping = sample_digest();
-  stopping.stop = StopStage::working;
+  stopping.stop.stage = StopStage::working;
   samples.add("digest: stop", control(stopping));
+  stopping.stop = {StopStage::working, {"cart"}, {"user"}};
+  samples.add("digest: stop, with types", control(stopping));
   samples.add("work_probe",
               encoded(WorkProbe{7, {1500, 0}, true, false, true, false, {"cart"}, {"user"}, true}));
   samples.add("work_report",

@@ -163,6 +163,15 @@ enum class StopStage : std::uint8_t {
   standby = 3,  // those shards only while another node is working, because it may call them
 };
 
+// What a leaving node declares. The lists are ordered, and name only types that no staying node
+// hosts. The coordinator uses them to bring the shards that lack a worker to a node that has one.
+struct StopNeeds {
+  StopStage stage = StopStage::none;
+  std::vector<std::string> served = {};    // a worker of this node still runs their handlers
+  std::vector<std::string> unserved = {};  // their messages wait here, and no worker is expected
+  friend bool operator==(const StopNeeds&, const StopNeeds&) = default;
+};
+
 // All that a node claims, published every 200 ms and at once on a change (NODES.md "Digest").
 struct Digest {
   std::string cluster;           // name from the configuration
@@ -182,7 +191,7 @@ struct Digest {
   NodeTraits traits = {};
   std::vector<Repeat> repeats = {};     // of the newest digests of members that host strict types
   std::optional<BusyReport> busy = {};  // only over the link to the coordinator
-  StopStage stop = StopStage::none;
+  StopNeeds stop = {};
   friend bool operator==(const Digest&, const Digest&) = default;
 };
 

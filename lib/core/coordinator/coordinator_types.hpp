@@ -26,7 +26,7 @@ struct Peer {
   std::vector<HostedType> hosts;
   NodeTraits traits = {};
   std::string name = {};
-  StopStage stop = StopStage::none;
+  StopNeeds stop = {};
   friend bool operator==(const Peer&, const Peer&) = default;
 };
 

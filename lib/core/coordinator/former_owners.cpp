@@ -17,14 +17,14 @@ void FormerOwners::drop_unhosted(Time now, const std::string& name, Type& type,
   if (!all_heard) return;
   expect_workers(now, type);
   const bool any_works = std::ranges::any_of(members_.peers(), [](const Peer& peer) {
-    return !peer.dead && peer.reachable && peer.stop == StopStage::working;
+    return !peer.dead && peer.reachable && peer.stop.stage == StopStage::working;
   });
   for (std::uint32_t i = 0; i < type.shards.size(); ++i) {
     Shard& shard = type.shards[i];
     if (snapshot.fixed[i] || shard.entry.owner == kNoNode) continue;
     const Peer* owner = members_.find(shard.entry.owner);
     const bool joining = owner != nullptr && !owner->dead && owner->state == MemberState::joining;
-    const StopStage stop = owner == nullptr || owner->dead ? StopStage::none : owner->stop;
+    const StopStage stop = owner == nullptr || owner->dead ? StopStage::none : owner->stop.stage;
     // All its types stay, because a handler may call any of them.
     if (joining || stop == StopStage::working || (stop == StopStage::standby && any_works))
       continue;

@@ -4,6 +4,16 @@
 
 namespace shardbus::coordinator {
 
+namespace {
+
+bool can_host(const Peer& peer, const std::string& type, std::size_t count) {
+  const HostedType* hosted = find_hosted(peer.hosts, type);
+  return hosted != nullptr && hosted->shard_count == count &&
+         has_role(peer.traits, hosted->placement.role);
+}
+
+}  // namespace
+
 bool Homes::cordoned(const Peer& peer) const {
   return std::ranges::binary_search(book_.table().orders.cordoned, peer.name) || draining(peer);
 }
@@ -14,9 +24,23 @@ bool Homes::draining(const Peer& peer) const {
 
 bool Homes::may_own(const Peer& peer, const std::string& type, std::size_t count) const {
   if (peer.state != MemberState::up || peer.dead || !peer.reachable || peer.leaving) return false;
-  const HostedType* hosted = find_hosted(peer.hosts, type);
-  return hosted != nullptr && hosted->shard_count == count &&
-         has_role(peer.traits, hosted->placement.role);
+  return can_host(peer, type, count);
+}
+
+// A leaver without shards may be about to be declared drained. One whose worker was sent away
+// announces the type no longer, so only a shard of that type shows that its settings fit.
+const Peer* Homes::last_server(const std::string& name, const Type& type,
+                               const Loads& totals) const {
+  for (const Peer& peer : members_.peers()) {
+    if (!members_.usable(peer.key) || std::ranges::count(peer.stop.served, name) == 0) continue;
+    const auto owns = [&peer](const Shard& shard) { return shard.entry.owner == peer.key; };
+    const auto total = totals.find(peer.key);
+    const bool has_shards = total != totals.end() && total->second > 0;
+    if ((has_shards && can_host(peer, name, type.count())) ||
+        std::ranges::any_of(type.shards, owns))
+      return &peer;
+  }
+  return nullptr;
 }
 
 // Where shards of a type may go. A cordoned node is better than none, and so is one that is

@@ -59,7 +59,11 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
   type.needs.note(name, members_.peers());
   if (durable && budget == 0 && is_served(name, type)) return;
   PlacementSnapshot view = planning_.snapshot(now, name, type, totals, budget, type.steering);
-  if (view.nodes.empty()) return formers_.drop_unhosted(now, name, type, view);
+  if (view.nodes.empty()) {
+    if (const Peer* const to = homes_.last_server(name, type, totals))
+      move_to_last_worker(now, type, to->key, view);
+    return formers_.drop_unhosted(now, name, type, view);
+  }
   type.unhosted_since = kNever;
   type.worker_due = {};
   if (view.nodes.size() == 1 &&
@@ -121,6 +125,26 @@ void Mover::prefer_stranded(Time now, const Type& type, PlacementSnapshot& view)
   const std::size_t most = chosen == 0 ? kStrandedMoves : std::min(chosen, kStrandedMoves);
   view.move_limit = most - std::min(most, open);
   view.fixed = std::move(others);
+}
+
+// No node that stays hosts the type, but a leaving one still has a worker for it. That node's stop
+// may be waiting for the messages of a stranded shard, so the shard goes to the worker. A leaving
+// owner has to ask for that, because its own worker may only be on the way to another node.
+void Mover::move_to_last_worker(Time now, Type& type, NodeKey to, PlacementSnapshot& view) {
+  const auto lists = [&view](const std::vector<std::string>& types) {
+    return std::ranges::count(types, view.type) > 0;
+  };
+  auto open = static_cast<std::size_t>(std::ranges::count_if(
+      type.shards, [](const Shard& shard) { return shard.op.counts_as_move(); }));
+  for (std::size_t i = 0; i < type.shards.size() && open < kStrandedMoves; ++i) {
+    const Peer* const from = members_.find(view.owners[i]);
+    if (view.fixed[i] || !lost_host(view.owners[i], view.type) || lists(from->stop.served) ||
+        (from->leaving && !lists(from->stop.unserved)))
+      continue;
+    handoffs_.start(now, type.shards[i], OpKind::handoff, from->key, to, from->key, Cause::leaving);
+    view.fixed[i] = true;
+    ++open;
+  }
 }
 
 // The strategy is not trusted: a move that does not fit the present state is left out, and what it

@@ -44,6 +44,7 @@ class Mover {
   [[nodiscard]] bool is_served(const std::string& name, const Type& type) const;
   [[nodiscard]] bool lost_host(NodeKey node, const std::string& type) const;
   void prefer_stranded(Time now, const Type& type, PlacementSnapshot& view) const;
+  void move_to_last_worker(Time now, Type& type, NodeKey to, PlacementSnapshot& view);
   void apply_plan(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,
                   Loads& totals);
   void apply_moves(Time now, const std::string& name, Type& type, const PlacementSnapshot& view,

@@ -188,7 +188,7 @@ coordinator::View Allocator::coordinator_view() const {
       peer.hosts = known_.agreeing(own_types_.announced());
       peer.traits = context_.config.traits;
       peer.leaving = roster_.self_leaving();
-      peer.stop = roster_.stop_stage();
+      peer.stop = roster_.stop_needs();
     } else {
       peer.reachable = liveness_.detector().reach(key) == failure::Reach::reachable;
       peer.heard = heard != nullptr;

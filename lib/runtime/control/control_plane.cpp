@@ -137,8 +137,8 @@ void ControlPlane::on_busy(Time now, BusyReport report) {
   if (parts_->enter(now)) parts_->loads.on_own(std::move(report));
 }
 
-void ControlPlane::leave(Time now, StopStage stage) {
-  if (parts_->enter(now)) parts_->departure.request(stage);
+void ControlPlane::leave(Time now, const StopNeeds& needs) {
+  if (parts_->enter(now)) parts_->departure.request(needs);
 }
 
 void ControlPlane::down(Time now, const std::string& name, const std::string& actor) {

@@ -55,8 +55,8 @@ class ControlPlane {
   // A seed answered WHO. Repeat it while status().in_cluster is false.
   void on_seed(Time now, const NodeInfo& contact, const std::string& cluster,
                std::uint64_t cluster_id);
-  // Call it again whenever the stage changes.
-  void leave(Time now, StopStage stage = StopStage::none);
+  // Call it again whenever `needs` changes.
+  void leave(Time now, const StopNeeds& needs = {});
   // An operator's word that a member is dead.
   void down(Time now, const std::string& name, const std::string& actor = {});
   // An operator's order, for the coordinator alone; `not_ready` where this node does not decide.

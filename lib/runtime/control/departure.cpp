@@ -22,8 +22,8 @@ Departure::Departure(ControlContext& context, Outbox& outbox, const Directory& d
       overlaps_(overlaps),
       gossip_(gossip) {}
 
-void Departure::request(StopStage stage) {
-  roster_.leave(stage);
+void Departure::request(const StopNeeds& needs) {
+  roster_.leave(needs);
   context_.stale.look_again();
 }
 
@@ -46,7 +46,7 @@ Standing Departure::standing() const {
 }
 
 std::vector<RegionAnswer> Departure::take_progress() {
-  const Digest* const heard = roster_.stop_stage() == StopStage::working
+  const Digest* const heard = roster_.stop_needs().stage == StopStage::working
                                   ? directory_.digest_of(leadership_.election().coordinator())
                                   : nullptr;
   const bool needed =
@@ -74,7 +74,7 @@ void Departure::give_up_when_orphaned() {
 // one goes when it has said so.
 void Departure::leave_as_last() {
   // Its strict types need the lease of a member.
-  if (roster_.stop_stage() == StopStage::working) return;
+  if (roster_.stop_needs().stage == StopStage::working) return;
   const MemberSet& set = roster_.set();
   const bool alone = roster_.in_set() && set.members.size() == 1 && set.counted;
   if (!roster_.self_leaving() || outbox_.stopped() || !alone ||

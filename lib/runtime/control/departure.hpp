@@ -25,7 +25,7 @@ class Departure {
             const Liveness& liveness, Leadership& leadership, const TableReplica& replica,
             const OwnTypes& own_types, Overlaps& overlaps, const Gossip& gossip);
 
-  void request(StopStage stage);
+  void request(const StopNeeds& needs);
   [[nodiscard]] Standing standing() const;
   // What an older coordinator has to hear now.
   std::vector<RegionAnswer> take_progress();

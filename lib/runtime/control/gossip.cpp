@@ -133,7 +133,7 @@ Digest Gossip::make_digest() {
   digest.table = replica_.table().version;
   digest.table_hash = replica_.hash();
   digest.leaving = roster_.self_leaving();
-  digest.stop = roster_.stop_stage();
+  digest.stop = roster_.stop_needs();
   digest.traits = context_.config.traits;
   digest.traits.servers = own_types_.servers().own();
   return digest;

@@ -102,7 +102,7 @@ membership::Wishes MemberChanges::wishes() {
     if (done) insert(result.drained, key);
     const Digest* const heard = directory_.digest_of(key);
     // A new coordinator may not have heard the declaration yet.
-    if (heard == nullptr ? key != context_.self : heard->stop != StopStage::none)
+    if (heard == nullptr ? key != context_.self : heard->stop.stage != StopStage::none)
       insert(result.closing, key);
   }
   result.joiners = desk_.joiners();

@@ -25,12 +25,12 @@ class Roster {
   [[nodiscard]] std::uint64_t cluster_id() const { return cluster_id_; }
   [[nodiscard]] Time joined_at() const { return joined_at_; }
   [[nodiscard]] bool self_leaving() const { return leaving_; }
-  [[nodiscard]] StopStage stop_stage() const { return stage_; }
+  [[nodiscard]] const StopNeeds& stop_needs() const { return needs_; }
   [[nodiscard]] const membership::Membership& core() const { return membership_; }
   void enter_cluster(std::uint64_t id) { cluster_id_ = id; }
-  void leave(StopStage stage) {
+  void leave(const StopNeeds& needs) {
     leaving_ = true;
-    stage_ = stage;
+    needs_ = needs;
   }
 
  private:
@@ -41,7 +41,7 @@ class Roster {
   std::uint64_t cluster_id_ = 0;  // 0: not let in yet
   Time joined_at_ = kNever;
   bool leaving_ = false;
-  StopStage stage_ = StopStage::none;
+  StopNeeds needs_;
 };
 
 }  // namespace shardbus::control

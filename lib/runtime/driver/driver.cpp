@@ -114,11 +114,11 @@ void Driver::on_hosted_types(Time now, std::vector<HostedType> types) {
   if (started()) control_->on_hosted_types(now, config_.hosts);
 }
 
-void Driver::leave(Time now, StopStage stage) {
-  stage_ = stage;
+void Driver::leave(Time now, const StopNeeds& needs) {
+  stop_ = needs;
   if (!std::exchange(synced_.leave_begun, true))
     port_.run([](DataPlane& plane) { plane.cluster().begin_leave(); });
-  if (started()) return control_->leave(now, stage);
+  if (started()) return control_->leave(now, needs);
   sync_standing(true);
 }
 
@@ -416,7 +416,7 @@ void Driver::rejoin(Time now, std::uint64_t seed) {
   synced_ = {};
   removed_ = false;
   start(now, false);
-  if (stage_) leave(now, *stage_);
+  if (stop_) leave(now, *stop_);
 }
 
 }  // namespace shardbus::runtime

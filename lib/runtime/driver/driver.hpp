@@ -46,9 +46,9 @@ class Driver {
   // One of `former_members` answered WHO.
   void on_former_member(Time now, const wire::Here& here);
   void on_hosted_types(Time now, std::vector<HostedType> types);
-  // Begins a graceful leave, which later incarnations continue, or changes its stage. The data
+  // Begins a graceful leave, which later incarnations continue, or changes its needs. The data
   // plane is told the node's Standing from then on.
-  void leave(Time now, StopStage stage = StopStage::none);
+  void leave(Time now, const StopNeeds& needs = {});
 
   // Lets the control plane decide, and applies the result.
   void step(Time now);
@@ -67,7 +67,7 @@ class Driver {
   [[nodiscard]] const std::vector<std::string>& former_members() const {
     return healer_.addresses();
   }
-  [[nodiscard]] bool leaving() const { return stage_.has_value(); }
+  [[nodiscard]] bool leaving() const { return stop_.has_value(); }
   // The end of the lease for strict types, as last given to the data plane.
   [[nodiscard]] Time strict_until() const { return synced_.strict_until; }
 
@@ -134,7 +134,7 @@ class Driver {
   std::string removal_reason_;
   bool skips_answers_ = false;  // as the port was told
   bool removed_ = false;
-  std::optional<StopStage> stage_;
+  std::optional<StopNeeds> stop_;
 };
 
 }  // namespace shardbus::runtime

@@ -156,7 +156,8 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
     hand_over(plane);
   }
   // A node that is still a member when it exits would be taken for dead.
-  if (now >= parts.entities.deadlines.cutoff()) progress_.stage = StopStage::none;
+  if (now >= parts.entities.deadlines.cutoff()) progress_.needs.stage = StopStage::none;
+  parts.remote.last_workers().declare(progress_.needs);
   progress_.done = waits_for_.empty() || now >= deadline_;
   if (progress_.done && !waits_for_.empty()) give_up(plane);
   if (progress_.done) parts.entities.moves.end_last_hooks();
@@ -201,7 +202,7 @@ void GracefulStop::hand_over(DataPlane& plane) {
     working = !outbox_settled_;
   }
   parts.finishing_work = working;
-  progress_.stage = working ? StopStage::working : stage_when_idle(plane);
+  progress_.needs.stage = working ? StopStage::working : stage_when_idle(plane);
 }
 
 // If the whole cluster stops, the hooks run while the entities that they call still have owners.
@@ -296,8 +297,8 @@ std::string_view GracefulStop::close(DataPlane& plane) {
   DataParts& parts = plane.parts();
   progress_.senders = std::max(progress_.senders, Senders::handlers);
   // Its input may be for the shards of other nodes that are leaving.
-  if (progress_.stage != StopStage::none)
-    progress_.stage = has_input_ ? StopStage::working : StopStage::closing;
+  if (progress_.needs.stage != StopStage::none)
+    progress_.needs.stage = has_input_ ? StopStage::working : StopStage::closing;
   parts.finishing_work = has_input_;
   if (!parts.standing.alone) parts.remote.stopping().set_last_nodes(false);
   if (!parts.left) {
@@ -318,7 +319,7 @@ std::string_view GracefulStop::close(DataPlane& plane) {
   if (!parts.standing.expelled && !parts.peer_closer.drain(left))
     return "other nodes to stop calling through it";
   if (!kept_tells_arrived(plane)) return "new owners to confirm its forwarded tells";
-  progress_.stage = StopStage::none;
+  progress_.needs.stage = StopStage::none;
   if (!left) return "its removal from the member set";
   parts.sessions.end_calls();
   // One more step, in which the calls that other threads have already made go out.

@@ -32,7 +32,7 @@ class GracefulStop {
 
   // What the caller has to apply after a step.
   struct Progress {
-    StopStage stage = StopStage::working;  // for Driver::leave
+    StopNeeds needs{StopStage::working};  // for Driver::leave
     Senders senders = Senders::all;
     bool done = false;
     bool leaves = false;  // until then, Driver::leave has to wait

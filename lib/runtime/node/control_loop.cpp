@@ -230,8 +230,8 @@ void ControlLoop::take(BusyReport& input) {
   if (driver_.started()) driver_.control().on_busy(transport::now(), std::move(input));
 }
 
-void ControlLoop::take(StopStage stage) {
-  driver_.leave(transport::now(), stage);
+void ControlLoop::take(const StopNeeds& needs) {
+  driver_.leave(transport::now(), needs);
 }
 
 void ControlLoop::steer_databases(const ClusterView& view) {

@@ -54,7 +54,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   // time slice end, and would work off a whole backlog. Call this once the link has stopped.
   void join();
   // See Driver.
-  void leave(StopStage stage) { (void)post(stage); }
+  void leave(StopNeeds needs) { (void)post(std::move(needs)); }
   // After the keyring has changed: ends the gossip connections of removed keys.
   void close_revoked() { (void)post(Revoked{}); }
 
@@ -84,7 +84,7 @@ class ControlLoop final : public DataListener, private DriverPort {
     std::vector<HostedType> types;
   };
   struct Revoked {};
-  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, StopStage, Revoked, BusyReport>;
+  using Input = std::variant<FromNode, LinkLost, Hosted, AdminCall, StopNeeds, Revoked, BusyReport>;
 
   // --- DriverPort ---
   void run(Work work) override;
@@ -108,7 +108,7 @@ class ControlLoop final : public DataListener, private DriverPort {
   void take(Hosted& input);
   void take(BusyReport& input);
   void take(AdminCall& input) { admin_.take(input); }
-  void take(StopStage stage);
+  void take(const StopNeeds& needs);
   void take(Revoked& /*input*/) { gossip_.close_revoked(); }
   void read_gossip();
   void read_probes();

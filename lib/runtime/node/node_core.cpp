@@ -537,8 +537,8 @@ Status NodeCore::leave_by(Time deadline) {
     link_->run_and_wait([&](DataPlane& plane) {
       if (stopped()) return;
       const GracefulStop::Progress progress = graceful_.step(plane, deadline, ports_.has_input());
-      if (progress.leaves && std::exchange(stage_, progress.stage) != progress.stage)
-        control_->leave(progress.stage);
+      if (progress.leaves && std::exchange(needs_, progress.needs) != progress.needs)
+        control_->leave(progress.needs);
       senders_ = progress.senders;
       done = progress.done;
     });

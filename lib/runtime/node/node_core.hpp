@@ -116,7 +116,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   std::mutex hosted_mutex_;
   std::vector<EntityType> hosted_;  // guarded by hosted_mutex_; for a new incarnation
   GracefulStop graceful_;           // used within passes, and shared by leaves that overlap
-  std::optional<StopStage> stage_;  // likewise; as last given to the control loop
+  std::optional<StopNeeds> needs_;  // likewise; as last given to the control loop
   std::mutex halting_;
   Status halted_{Errc::stopped, "the node was stopped before its leave had ended"};  // by halting_
   std::atomic<bool> stopped_{false};

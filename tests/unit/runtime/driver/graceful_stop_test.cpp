@@ -51,7 +51,8 @@ class GracefulStopTest : public TwoPlanesTest {
   // Returns whether the stop has ended.
   bool run(Duration time) {
     for (const Time end = now_ + time; now_ < end && !progress_.done; later(5ms)) {
-      if (removes_ && progress_.stage == StopStage::none && !std::exchange(standing_.left, true))
+      if (removes_ && progress_.needs.stage == StopStage::none &&
+          !std::exchange(standing_.left, true))
         pass(b_, [&] { b_.plane->cluster().part_from(key_of(1)); });
       pass(a_, [&] {
         a_.plane->cluster().set_standing(standing_);
@@ -96,7 +97,7 @@ TEST_F(GracefulStopTest, StaysAMemberWhileItsOwnAskIsOpen) {
   Outcome asked;
   ask_a(asked, "silence", 20s);
   EXPECT_FALSE(run(19s));
-  EXPECT_EQ(progress_.stage, StopStage::closing);
+  EXPECT_EQ(progress_.needs.stage, StopStage::closing);
   EXPECT_TRUE(run(2s));
   EXPECT_EQ(asked.error, Errc::timeout);
   EXPECT_EQ(outcome(), "");
@@ -158,7 +159,7 @@ TEST_F(GracefulStopTest, ServesAClientWithOneAddressUntilTheHandoffEnds) {
 TEST_F(GracefulStopTest, WaitsForATellThatHasNoOwnerYet) {
   pass(a_, [&] { EXPECT_EQ(a_.plane->tell({"late", "id", "say", ""}), Errc::ok); });
   EXPECT_FALSE(run(1s));
-  EXPECT_EQ(progress_.stage, StopStage::closing);
+  EXPECT_EQ(progress_.needs.stage, StopStage::closing);
   pass(a_, [&] { a_.owner("late", key_of(2), 2); });
   EXPECT_TRUE(run(50ms));
 }
