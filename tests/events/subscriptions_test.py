@@ -144,6 +144,18 @@ def test_a_trimmed_start_is_no_silent_gap(node, rooms):
         await_kept(node, "strict", "a", [4])
 
 
+def test_many_trimmed_sources_are_counted_and_go_on_after_oldest(node, rooms):
+    room = rooms("pruned", snapshot_every=2, keep_events=1)
+    for number in range(23):
+        post(room(str(number)), 1, 2, 3, 4)
+    with hosting(node, archive("tardy", "pruned")):
+        await_row(node, "tardy", parked=23)
+        assert "3 more sources are parked for tardy" in node.ctl("subscriptions").stdout
+    with hosting(node, archive("tardy", "pruned", after="oldest")):
+        for number in range(23):
+            await_kept(node, "tardy", str(number), [4])
+
+
 def test_an_event_that_fits_no_message_parks_its_source(node, rooms):
     room = rooms("large")
     for text, length in [("fits", 1_000_000), ("huge", 1_100_000), ("last", 0)]:

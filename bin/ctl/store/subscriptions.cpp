@@ -99,6 +99,11 @@ std::string render_subscriptions(const Json& all) {
       shown[key] = row.at(key).dump() + (row.at("more") == true ? "+" : "");
     shown["lag"] = std::to_string(row.at("lag_ms").get<std::uint64_t>() / 1000) + "s";
     for (const Json& failure : row.at("failures")) parked += render_parked(row, failure);
+    const std::size_t listed = row.at("failures").size(), count = row.at("parked");
+    if (listed > 0 && count > listed) {
+      parked += "\n" + std::to_string(count - listed) + " more sources are parked for " +
+                cell(row.at("receiver")) + ", and are listed once these go on\n";
+    }
   }
   return render_records(table) + parked;
 }

@@ -59,9 +59,10 @@ Status Marks::unpark(Record& record, const Delivery& command, std::string_view n
   Failure& failure = *marked->mark.failure;
   const bool skips = command.kind == Delivery::Kind::skip;
   if (skips && command.to.at.revision != failure.revision) {
-    return {Errc::invalid_argument,
-            source + " is parked at revision " + std::to_string(failure.revision) + ", and not " +
-                std::to_string(command.to.at.revision) + "; look at that event before you skip it"};
+    return {Errc::invalid_argument, source + " is parked at revision " +
+                                        std::to_string(failure.revision) + ", and not " +
+                                        std::to_string(command.to.at.revision) +
+                                        "; `shardbusctl subscriptions` shows why, and the command"};
   }
   // After a replay, a purge or a trim, a notice can fail at the revision at which an event had
   // failed.
