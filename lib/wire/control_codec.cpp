@@ -149,8 +149,9 @@ void write(Writer& out, const RegionReport& m) {
     keys.add(row.generation.claimant);
     keys.add(row.other);
   }
-  const bool has_keeps = !m.keeps.empty(), has_maps = has_keeps || !m.maps.empty();
-  out.envelope(Kind::report, 5 + (has_maps ? 1 : 0) + (has_keeps ? 1 : 0));
+  const bool has_unserved = !m.unserved.empty(), has_keeps = has_unserved || !m.keeps.empty();
+  const bool has_maps = has_keeps || !m.maps.empty();
+  out.envelope(Kind::report, 5 + (has_maps ? 1 : 0) + (has_keeps ? 1 : 0) + (has_unserved ? 1 : 0));
   out.uint(m.term.value);
   write_key(out, m.claimant);
   write_key(out, m.node);
@@ -167,6 +168,12 @@ void write(Writer& out, const RegionReport& m) {
   }
   if (has_maps) write_type_maps(out, m.maps);
   if (has_keeps) write_type_names(out, m.keeps);
+  if (!has_unserved) return;
+  out.array(m.unserved.size());
+  for (const ShardName& shard : m.unserved) {
+    out.array(2);
+    write_shard(out, shard);
+  }
 }
 
 void read_report_type(Cursor& in, const KeyList& keys, std::vector<ReportedShard>& out) {
@@ -197,6 +204,10 @@ Errc read(const Envelope& in, RegionReport& out) {
   for (std::uint32_t i = 0; i < types && from.ok(); ++i) read_report_type(from, keys, out.shards);
   if (in.body_items > 5) read_type_maps(from, out.maps);
   if (in.body_items > 6) read_type_names(from, out.keeps);
+  if (in.body_items > 7) {
+    read_list(from, kShardCountMax, out.unserved,
+              [&](ShardName& shard) { read_array(from, 2, [&] { read_shard(from, shard); }); });
+  }
   return from.error();
 }
 
@@ -450,13 +461,13 @@ void read_repeats(Cursor& in, std::vector<Repeat>& out) {
 }
 
 void write(Writer& out, const Digest& m) {
-  const bool has_types = !m.stop.served.empty() || !m.stop.unserved.empty();
+  const bool has_types = !m.stop.served.empty();
   const bool stops = has_types || m.stop.stage != StopStage::none;
   const bool busy = stops || m.busy;
   const bool repeats = busy || !m.repeats.empty();
   const bool traits = repeats || m.traits != NodeTraits{};
   out.envelope(Kind::digest, kDigestItems + (traits ? 1 : 0) + (repeats ? 1 : 0) + (busy ? 1 : 0) +
-                                 (stops ? 1 : 0) + (has_types ? 2 : 0));
+                                 (stops ? 1 : 0) + (has_types ? 1 : 0));
   out.str(m.cluster);
   out.uint(m.cluster_id);
   write_node(out, m.from);
@@ -475,9 +486,7 @@ void write(Writer& out, const Digest& m) {
   if (repeats) write_repeats(out, m.repeats);
   if (busy) write_busy(out, m.busy.value_or(BusyReport{}));
   if (stops) out.uint(static_cast<std::uint64_t>(m.stop.stage));
-  if (!has_types) return;
-  write_type_names(out, m.stop.served);
-  write_type_names(out, m.stop.unserved);
+  if (has_types) write_type_names(out, m.stop.served);
 }
 
 Errc read(const Envelope& in, Digest& out) {
@@ -504,7 +513,6 @@ Errc read(const Envelope& in, Digest& out) {
     if (out.busy == BusyReport{}) out.busy.reset();  // it only filled the position
   }
   if (in.body_items > kDigestItems + 4) read_type_names(from, out.stop.served);
-  if (in.body_items > kDigestItems + 5) read_type_names(from, out.stop.unserved);
   return from.error();
 }
 

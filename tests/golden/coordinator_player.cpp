@@ -17,10 +17,10 @@ ShardName shard(const std::string& text) {
 
 // view nodes=1,2:dead,3:unreachable,4:leaving,5:joining,6:idle,7:leaving:idle strict_homes=0|1
 //      hosts=cart/4,user/2/strict   (8:close has that feature)
-//      9:leaving:served and 10:leaving:unserved are working, and declare that for every type
+//      9:leaving:served still has a worker for every type
 // decide term= | stop | tick
 // report N cart:0=owner@2/1/3 cart:1=sending@2/1/4>3   (the state of each shard, type size 2)
-//        keeps=cart
+//        keeps=cart unserved=cart:0
 // answer owned|frozen|progress|refused cart:0 2/1/3 N
 // order cordon|drain|uncordon n2 | suspend | resume | move cart:0 n2 | pin cart:0 n2 | unpin cart:0
 // order apply PLAN by=NAME
@@ -92,10 +92,9 @@ class CoordinatorPlayer final : public Player {
       if (is("joining")) peer.state = MemberState::joining;
       if (is("close")) peer.traits.features = {"close"};
       if (!is("idle")) peer.hosts = hosts;
-      if (is("served") || is("unserved")) {
+      if (is("served")) {
         peer.stop.stage = StopStage::working;
-        auto& types = is("served") ? peer.stop.served : peer.stop.unserved;
-        for (const HostedType& type : hosts) types.push_back(type.name);
+        for (const HostedType& type : hosts) peer.stop.served.push_back(type.name);
       }
       view.peers.push_back(peer);
     }
@@ -146,10 +145,11 @@ class CoordinatorPlayer final : public Player {
     RegionReport report;
     report.node = node(command.words.at(0));
     if (command.values.contains("keeps")) report.keeps = {command.values.at("keeps")};
+    if (command.values.contains("unserved")) report.unserved = {shard(command.value("unserved"))};
     report.claimant = NodeKey{1};
     report.term = Term{std::stoull(command.value("term"))};
     for (const auto& [name, text] : command.values) {
-      if (name == "term" || name == "keeps") continue;
+      if (name == "term" || name == "keeps" || name == "unserved") continue;
       const auto at = text.find('@');
       const auto other = text.find('>');
       ReportedShard line;

@@ -116,6 +116,7 @@ static void add_partition_samples(Samples& samples, AllocationTable table) {
   samples.add("table_delta: split", control(delta));
   samples.add("report: split", control(RegionReport{Term{3}, a, a, {}, {type}}));
   samples.add("report: tells wait", control(RegionReport{Term{3}, a, a, {}, {}, {rows.name}}));
+  samples.add("report: unserved", control(RegionReport{Term{3}, a, a, {}, {}, {}, {kShard}}));
   samples.add("partition: patient",
               control(PartitionCommand{
                   PartitionCommand::Step::change, ticket, type, {root, half}, entry, true}));
@@ -142,8 +143,8 @@ void add_control_samples(Samples& samples, const AllocationTable& table) {
   Digest stopping = sample_digest();
   stopping.stop.stage = StopStage::working;
   samples.add("digest: stop", control(stopping));
-  stopping.stop = {StopStage::working, {"cart"}, {"user"}};
-  samples.add("digest: stop, with types", control(stopping));
+  stopping.stop = {StopStage::working, {"cart"}};
+  samples.add("digest: served", control(stopping));
   samples.add("work_probe",
               encoded(WorkProbe{7, {1500, 0}, true, false, true, false, {"cart"}, {"user"}, true}));
   samples.add("work_report",

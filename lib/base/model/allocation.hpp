@@ -201,6 +201,7 @@ struct RegionReport {
   std::vector<ReportedShard> shards;  // every shard whose state is not `none`, ordered
   std::vector<TypeMap> maps{};        // of the types that have one
   std::vector<std::string> keeps{};   // types whose queued tells need their shards to stay
+  std::vector<ShardName> unserved{};  // they have no worker, and cannot wait for one; ordered
   friend bool operator==(const RegionReport&, const RegionReport&) = default;
 };
 

@@ -163,12 +163,10 @@ enum class StopStage : std::uint8_t {
   standby = 3,  // those shards only while another node is working, because it may call them
 };
 
-// What a leaving node declares. The lists are ordered, and name only types that no staying node
-// hosts. The coordinator uses them to bring the shards that lack a worker to a node that has one.
+// What a leaving node declares.
 struct StopNeeds {
   StopStage stage = StopStage::none;
-  std::vector<std::string> served = {};    // a worker of this node still runs their handlers
-  std::vector<std::string> unserved = {};  // their messages wait here, and no worker is expected
+  std::vector<std::string> served = {};  // types that have a worker here and on no staying node
   friend bool operator==(const StopNeeds&, const StopNeeds&) = default;
 };
 

@@ -61,6 +61,13 @@ bool FormerOwners::has_consent(const ShardName& name, const TableEntry& entry) {
   return false;
 }
 
+bool FormerOwners::is_unserved(const ShardName& name, NodeKey owner) {
+  const auto found = unserved_.find(name);
+  if (found != unserved_.end() && found->second == owner) return true;
+  insert(former_, owner);
+  return false;
+}
+
 // A leaving node sends its workers to the others when it has no more turns for them.
 void FormerOwners::expect_workers(Time now, Type& type) const {
   const auto leaves = [](const Peer& peer) { return peer.leaving && !peer.dead; };
@@ -93,6 +100,7 @@ void FormerOwners::wait_for_former(Time now, Shard& shard, NodeKey owner) {
 
 void FormerOwners::ask_former(Time now, std::vector<Output>& out) {
   releasable_.clear();
+  unserved_.clear();
   std::erase_if(former_, [this](NodeKey key) { return !members_.alive(key); });
   if (former_.empty()) return;
   if (now >= ask_former_at_) {
@@ -108,6 +116,7 @@ void FormerOwners::ask_former(Time now, std::vector<Output>& out) {
 // Its report may have left before the table reached it: then it is asked again.
 void FormerOwners::note_former(const RegionReport& report) {
   tenure_.dirty = true;
+  for (const ShardName& name : report.unserved) unserved_[name] = report.node;
   std::vector<Shard*> kept;
   for (const ReportedShard& line : report.shards) {
     Shard* shard = line.state == RegionState::owner ? book_.find_shard(line.shard) : nullptr;

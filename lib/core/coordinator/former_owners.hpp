@@ -26,7 +26,11 @@ class FormerOwners {
   void clear() {
     former_.clear();
     releasable_.clear();
+    unserved_.clear();
   }
+  // Whether the owner has just reported that the shard cannot wait for a worker. If not, it is
+  // asked.
+  bool is_unserved(const ShardName& name, NodeKey owner);
   [[nodiscard]] bool awaits(NodeKey node) const { return contains(former_, node); }
 
  private:
@@ -39,6 +43,7 @@ class FormerOwners {
   ShardBook& book_;
   KeySet former_;                            // the nodes whose reports are awaited
   std::map<ShardName, NodeKey> releasable_;  // by the reports since the last tick
+  std::map<ShardName, NodeKey> unserved_;    // likewise
   Time ask_former_at_{};
 };
 

@@ -127,21 +127,18 @@ void Mover::prefer_stranded(Time now, const Type& type, PlacementSnapshot& view)
   view.fixed = std::move(others);
 }
 
-// No node that stays hosts the type, but a leaving one still has a worker for it. That node's stop
-// may be waiting for the messages of a stranded shard, so the shard goes to the worker. A leaving
-// owner has to ask for that, because its own worker may only be on the way to another node.
+// No node that stays hosts the type, but a leaving one still has a worker for it. A shard is safer
+// where it is than on that node, so it goes there only if its owner says that it cannot wait.
 void Mover::move_to_last_worker(Time now, Type& type, NodeKey to, PlacementSnapshot& view) {
-  const auto lists = [&view](const std::vector<std::string>& types) {
-    return std::ranges::count(types, view.type) > 0;
-  };
   auto open = static_cast<std::size_t>(std::ranges::count_if(
       type.shards, [](const Shard& shard) { return shard.op.counts_as_move(); }));
-  for (std::size_t i = 0; i < type.shards.size() && open < kStrandedMoves; ++i) {
-    const Peer* const from = members_.find(view.owners[i]);
-    if (view.fixed[i] || !lost_host(view.owners[i], view.type) || lists(from->stop.served) ||
-        (from->leaving && !lists(from->stop.unserved)))
+  for (std::uint32_t i = 0; i < type.shards.size() && open < kStrandedMoves; ++i) {
+    const NodeKey from = view.owners[i];
+    if (view.fixed[i] || !lost_host(from, view.type) ||
+        std::ranges::count(members_.find(from)->stop.served, view.type) > 0 ||
+        !formers_.is_unserved({view.type, ShardId{i}}, from))
       continue;
-    handoffs_.start(now, type.shards[i], OpKind::handoff, from->key, to, from->key, Cause::leaving);
+    handoffs_.start(now, type.shards[i], OpKind::handoff, from, to, from, Cause::leaving);
     view.fixed[i] = true;
     ++open;
   }

@@ -111,25 +111,18 @@ const Work* LastWorkers::find_unhosted_work() const {
   return nullptr;
 }
 
-// A worker that was sent away cannot go while its handler awaits a shard that has no worker.
-void LastWorkers::declare(StopNeeds& needs) const {
-  std::set<std::string> served, unserved;
-  if (workers_.node_leaves() && needs.stage == StopStage::working) {
-    for (const auto& [session, worker] : workers_.all()) {
-      if (worker.stops || (worker.leaving && worker.invokes == 0)) continue;
-      for (const std::uint32_t index : worker.types) {
-        const std::string& name = catalog_.at(index).name;
-        if (!catalog_.hosted_elsewhere(name)) served.insert(name);
-      }
-    }
-    for (const std::unique_ptr<Work>& work : entities_.table.works()) {
-      if (may_return()) break;
-      if (work->cell != nullptr && work->shard->pause == Pause::no_host && is_stranded(*work))
-        unserved.insert(work->shard->kind.info->name);
+// A worker that was sent away counts while it runs handlers, which may await such a shard.
+std::vector<std::string> LastWorkers::served() const {
+  if (!workers_.node_leaves() || entities_.deadlines.out_of_time()) return {};
+  std::set<std::string> names;
+  for (const auto& [session, worker] : workers_.all()) {
+    if (worker.stops || (worker.leaving && worker.invokes == 0)) continue;
+    for (const std::uint32_t index : worker.types) {
+      const std::string& name = catalog_.at(index).name;
+      if (!catalog_.hosted_elsewhere(name)) names.insert(name);
     }
   }
-  needs.served.assign(served.begin(), served.end());
-  needs.unserved.assign(unserved.begin(), unserved.end());
+  return {names.begin(), names.end()};
 }
 
 bool LastWorkers::step(Stop stop) {

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "base/model/cluster.hpp"
 #include "runtime/backends/worker_directory.hpp"
 
 namespace shardbus::runtime {
@@ -32,8 +31,8 @@ class LastWorkers {
   Verdict on_hello(const wire::Hello& hello);
   // Call it until the handoff has ended. Returns whether the shards have to stay for a worker.
   bool step(Stop stop);
-  // Fills the lists of types, which are empty once the node takes no more shards.
-  void declare(StopNeeds& needs) const;
+  // The types whose shards may still come here if they have no worker where they are. Ordered.
+  [[nodiscard]] std::vector<std::string> served() const;
   // Whether a worker that was sent away is still trying to attach.
   [[nodiscard]] bool may_return() const { return context_.now < expected_until_; }
   // The node has no more shards, so its buffered messages need the workers on another one.

@@ -19,7 +19,10 @@ class ClusterCommands {
     parts_.context.agreed_members = std::move(keys);
   }
   void set_joining(bool joining) { parts_.context.joining = joining; }
-  void set_standing(Standing standing) { parts_.standing = standing; }
+  void set_standing(Standing standing) {
+    parts_.standing = standing;
+    parts_.context.others_stay = !standing.leaving || standing.others_stay;
+  }
   void set_peer_leaves(bool leaves) { parts_.entities.watchdog.set_peer_leaves(leaves); }
   void set_fingerprints(FingerprintBy by) { parts_.context.fingerprints = by; }
   void set_older_readers(bool any) { parts_.context.older_readers = any; }

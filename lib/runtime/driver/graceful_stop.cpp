@@ -157,7 +157,9 @@ GracefulStop::Progress GracefulStop::step(DataPlane& plane, Time deadline, bool 
   }
   // A node that is still a member when it exits would be taken for dead.
   if (now >= parts.entities.deadlines.cutoff()) progress_.needs.stage = StopStage::none;
-  parts.remote.last_workers().declare(progress_.needs);
+  progress_.needs.served.clear();
+  if (progress_.needs.stage == StopStage::working)
+    progress_.needs.served = parts.remote.last_workers().served();
   progress_.done = waits_for_.empty() || now >= deadline_;
   if (progress_.done && !waits_for_.empty()) give_up(plane);
   if (progress_.done) parts.entities.moves.end_last_hooks();

@@ -1,5 +1,6 @@
 #include "runtime/entity/inspection.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include "runtime/shared/user_code.hpp"
@@ -84,6 +85,27 @@ bool has_work_queued_by(const EntityTable& table, Time until, Time now) {
     const Awaited awaited = awaited_in(*work, now, until);
     return (awaited.queued || awaited.running) && !work->lacks_host();
   });
+}
+
+std::vector<ShardName> unserved_shards(const EntityTable& table, Time now, bool cluster_stops) {
+  constexpr std::size_t kShardsMax = 1024;  // the others are in a later report
+  const auto blocks_handler = [now](const Letter& letter) {
+    return letter.traits.chained && !letter.expired(now);
+  };
+  std::set<const EntityShard*> found;
+  std::vector<ShardName> names;
+  for (const std::unique_ptr<Work>& work : table.works()) {
+    const EntityShard* const shard = work->shard;
+    if (work->cell == nullptr || shard->pause != Pause::no_host || found.contains(shard)) continue;
+    if (work->mailbox.find(blocks_handler) == nullptr &&
+        !(cluster_stops && awaited_in(*work, now).queued))
+      continue;
+    found.insert(shard);
+    names.push_back({shard->kind.info->name, shard->id});
+    if (names.size() == kShardsMax) break;
+  }
+  std::sort(names.begin(), names.end());
+  return names;
 }
 
 Remains unreported_in(const EntityShard& shard) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "runtime/entity/inspection.hpp"
 #include "runtime/entity/slow_drain.hpp"
 #include "runtime/routing/stream_items.hpp"
 
@@ -272,6 +273,7 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
     coordinator_ = from;
     RegionReport answer = shards_.report(request->term, request->claimant);
     answer.keeps = unowned_.types_to_keep();
+    answer.unserved = unserved_shards(entities_.table, context_.now, !context_.others_stay);
     if (from == context_.self()) return context_.listener->on_control(from, std::move(answer));
     (void)links_.send_control(from, answer);
     return;
