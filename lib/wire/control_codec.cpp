@@ -170,9 +170,10 @@ void write(Writer& out, const RegionReport& m) {
   if (has_keeps) write_type_names(out, m.keeps);
   if (!has_unserved) return;
   out.array(m.unserved.size());
-  for (const ShardName& shard : m.unserved) {
-    out.array(2);
-    write_shard(out, shard);
+  for (const UnservedShard& one : m.unserved) {
+    out.array(3);
+    write_shard(out, one.shard);
+    write_key(out, one.asker);
   }
 }
 
@@ -205,8 +206,12 @@ Errc read(const Envelope& in, RegionReport& out) {
   if (in.body_items > 5) read_type_maps(from, out.maps);
   if (in.body_items > 6) read_type_names(from, out.keeps);
   if (in.body_items > 7) {
-    read_list(from, kShardCountMax, out.unserved,
-              [&](ShardName& shard) { read_array(from, 2, [&] { read_shard(from, shard); }); });
+    read_list(from, kShardCountMax, out.unserved, [&](UnservedShard& one) {
+      read_array(from, 3, [&] {
+        read_shard(from, one.shard);
+        one.asker = read_key(from);
+      });
+    });
   }
   return from.error();
 }

@@ -20,7 +20,7 @@ ShardName shard(const std::string& text) {
 //      9:leaving:served still has a worker for every type
 // decide term= | stop | tick
 // report N cart:0=owner@2/1/3 cart:1=sending@2/1/4>3   (the state of each shard, type size 2)
-//        keeps=cart unserved=cart:0
+//        keeps=cart unserved=cart:0,3   (a handler on n3 waits there; 0: all leave)
 // answer owned|frozen|progress|refused cart:0 2/1/3 N
 // order cordon|drain|uncordon n2 | suspend | resume | move cart:0 n2 | pin cart:0 n2 | unpin cart:0
 // order apply PLAN by=NAME
@@ -145,7 +145,10 @@ class CoordinatorPlayer final : public Player {
     RegionReport report;
     report.node = node(command.words.at(0));
     if (command.values.contains("keeps")) report.keeps = {command.values.at("keeps")};
-    if (command.values.contains("unserved")) report.unserved = {shard(command.value("unserved"))};
+    if (command.values.contains("unserved")) {
+      const auto fields = split(command.value("unserved"), ',');
+      report.unserved = {{shard(fields.at(0)), node(fields.at(1))}};
+    }
     report.claimant = NodeKey{1};
     report.term = Term{std::stoull(command.value("term"))};
     for (const auto& [name, text] : command.values) {

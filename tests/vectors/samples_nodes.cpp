@@ -116,7 +116,8 @@ static void add_partition_samples(Samples& samples, AllocationTable table) {
   samples.add("table_delta: split", control(delta));
   samples.add("report: split", control(RegionReport{Term{3}, a, a, {}, {type}}));
   samples.add("report: tells wait", control(RegionReport{Term{3}, a, a, {}, {}, {rows.name}}));
-  samples.add("report: unserved", control(RegionReport{Term{3}, a, a, {}, {}, {}, {kShard}}));
+  samples.add("report: unserved",
+              control(RegionReport{Term{3}, a, a, {}, {}, {}, {{kShard, node_b().key}}}));
   samples.add("partition: patient",
               control(PartitionCommand{
                   PartitionCommand::Step::change, ticket, type, {root, half}, entry, true}));

@@ -194,14 +194,22 @@ struct ReportRequest {
   NodeKey claimant;
   friend bool operator==(const ReportRequest&, const ReportRequest&) = default;
 };
+// A shard without a worker, in which an ask of a handler on `asker` waits. If every member leaves,
+// any awaited message counts, and `asker` is nobody.
+struct UnservedShard {
+  ShardName shard;
+  NodeKey asker;
+  // NOLINTNEXTLINE(modernize-use-nullptr): a defaulted <=> compares with 0
+  friend auto operator<=>(const UnservedShard&, const UnservedShard&) = default;
+};
 struct RegionReport {
   Term term;
   NodeKey claimant;
   NodeKey node;
-  std::vector<ReportedShard> shards;  // every shard whose state is not `none`, ordered
-  std::vector<TypeMap> maps{};        // of the types that have one
-  std::vector<std::string> keeps{};   // types whose queued tells need their shards to stay
-  std::vector<ShardName> unserved{};  // they have no worker, and cannot wait for one; ordered
+  std::vector<ReportedShard> shards;      // every shard whose state is not `none`, ordered
+  std::vector<TypeMap> maps{};            // of the types that have one
+  std::vector<std::string> keeps{};       // types whose queued tells need their shards to stay
+  std::vector<UnservedShard> unserved{};  // ordered
   friend bool operator==(const RegionReport&, const RegionReport&) = default;
 };
 

@@ -61,9 +61,11 @@ bool FormerOwners::has_consent(const ShardName& name, const TableEntry& entry) {
   return false;
 }
 
-bool FormerOwners::is_unserved(const ShardName& name, NodeKey owner) {
-  const auto found = unserved_.find(name);
-  if (found != unserved_.end() && found->second == owner) return true;
+bool FormerOwners::holds_up(const ShardName& name, NodeKey owner, NodeKey leaver) {
+  for (const NodeKey asker : {leaver, kNoNode}) {
+    const auto found = unserved_.find({name, asker});
+    if (found != unserved_.end() && found->second == owner) return true;
+  }
   insert(former_, owner);
   return false;
 }
@@ -116,7 +118,7 @@ void FormerOwners::ask_former(Time now, std::vector<Output>& out) {
 // Its report may have left before the table reached it: then it is asked again.
 void FormerOwners::note_former(const RegionReport& report) {
   tenure_.dirty = true;
-  for (const ShardName& name : report.unserved) unserved_[name] = report.node;
+  for (const UnservedShard& one : report.unserved) unserved_[one] = report.node;
   std::vector<Shard*> kept;
   for (const ReportedShard& line : report.shards) {
     Shard* shard = line.state == RegionState::owner ? book_.find_shard(line.shard) : nullptr;

@@ -28,9 +28,9 @@ class FormerOwners {
     releasable_.clear();
     unserved_.clear();
   }
-  // Whether the owner has just reported that the shard cannot wait for a worker. If not, it is
-  // asked.
-  bool is_unserved(const ShardName& name, NodeKey owner);
+  // Whether the owner has just reported that the stop of `leaver` waits for the shard. If not, it
+  // is asked.
+  bool holds_up(const ShardName& name, NodeKey owner, NodeKey leaver);
   [[nodiscard]] bool awaits(NodeKey node) const { return contains(former_, node); }
 
  private:
@@ -41,9 +41,9 @@ class FormerOwners {
   Tenure& tenure_;
   const Members& members_;
   ShardBook& book_;
-  KeySet former_;                            // the nodes whose reports are awaited
-  std::map<ShardName, NodeKey> releasable_;  // by the reports since the last tick
-  std::map<ShardName, NodeKey> unserved_;    // likewise
+  KeySet former_;                              // the nodes whose reports are awaited
+  std::map<ShardName, NodeKey> releasable_;    // by the reports since the last tick
+  std::map<UnservedShard, NodeKey> unserved_;  // likewise
   Time ask_former_at_{};
 };
 

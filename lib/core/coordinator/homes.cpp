@@ -31,6 +31,7 @@ bool Homes::may_own(const Peer& peer, const std::string& type, std::size_t count
 // announces the type no longer, so only a shard of that type shows that its settings fit.
 const Peer* Homes::last_server(const std::string& name, const Type& type,
                                const Loads& totals) const {
+  if (type.strict) return nullptr;  // a node that announces no strict type loses its lease
   for (const Peer& peer : members_.peers()) {
     if (!members_.usable(peer.key) || std::ranges::count(peer.stop.served, name) == 0) continue;
     const auto owns = [&peer](const Shard& shard) { return shard.entry.owner == peer.key; };

@@ -128,7 +128,7 @@ void Mover::prefer_stranded(Time now, const Type& type, PlacementSnapshot& view)
 }
 
 // No node that stays hosts the type, but a leaving one still has a worker for it. A shard is safer
-// where it is than on that node, so it goes there only if its owner says that it cannot wait.
+// where it is than on that node, so it goes there only if that node's stop is waiting for it.
 void Mover::move_to_last_worker(Time now, Type& type, NodeKey to, PlacementSnapshot& view) {
   auto open = static_cast<std::size_t>(std::ranges::count_if(
       type.shards, [](const Shard& shard) { return shard.op.counts_as_move(); }));
@@ -136,7 +136,7 @@ void Mover::move_to_last_worker(Time now, Type& type, NodeKey to, PlacementSnaps
     const NodeKey from = view.owners[i];
     if (view.fixed[i] || !lost_host(from, view.type) ||
         std::ranges::count(members_.find(from)->stop.served, view.type) > 0 ||
-        !formers_.is_unserved({view.type, ShardId{i}}, from))
+        !formers_.holds_up({view.type, ShardId{i}}, from, to))
       continue;
     handoffs_.start(now, type.shards[i], OpKind::handoff, from, to, from, Cause::leaving);
     view.fixed[i] = true;

@@ -21,7 +21,7 @@ class ClusterCommands {
   void set_joining(bool joining) { parts_.context.joining = joining; }
   void set_standing(Standing standing) {
     parts_.standing = standing;
-    parts_.context.others_stay = !standing.leaving || standing.others_stay;
+    parts_.context.all_leave = standing.all_leave;
   }
   void set_peer_leaves(bool leaves) { parts_.entities.watchdog.set_peer_leaves(leaves); }
   void set_fingerprints(FingerprintBy by) { parts_.context.fingerprints = by; }

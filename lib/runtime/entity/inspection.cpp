@@ -1,6 +1,5 @@
 #include "runtime/entity/inspection.hpp"
 
-#include <algorithm>
 #include <set>
 
 #include "runtime/shared/user_code.hpp"
@@ -87,25 +86,25 @@ bool has_work_queued_by(const EntityTable& table, Time until, Time now) {
   });
 }
 
-std::vector<ShardName> unserved_shards(const EntityTable& table, Time now, bool cluster_stops) {
-  constexpr std::size_t kShardsMax = 1024;  // the others are in a later report
-  const auto blocks_handler = [now](const Letter& letter) {
-    return letter.traits.chained && !letter.expired(now);
-  };
-  std::set<const EntityShard*> found;
-  std::vector<ShardName> names;
+std::vector<UnservedShard> unserved_shards(const EntityTable& table, Time now, bool all_leave) {
+  constexpr std::size_t kEntriesMax = 1024;  // the others are in a later report
+  std::set<UnservedShard> found;
   for (const std::unique_ptr<Work>& work : table.works()) {
-    const EntityShard* const shard = work->shard;
-    if (work->cell == nullptr || shard->pause != Pause::no_host || found.contains(shard)) continue;
-    if (work->mailbox.find(blocks_handler) == nullptr &&
-        !(cluster_stops && awaited_in(*work, now).queued))
+    if (work->cell == nullptr || work->shard->pause != Pause::no_host) continue;
+    const auto add = [&](NodeKey asker) {
+      if (found.size() < kEntriesMax)
+        found.insert({{work->shard->kind.info->name, work->shard->id}, asker});
+    };
+    if (all_leave) {
+      if (awaited_in(*work, now).queued) add(kNoNode);
       continue;
-    found.insert(shard);
-    names.push_back({shard->kind.info->name, shard->id});
-    if (names.size() == kShardsMax) break;
+    }
+    for (const Letter& letter : work->mailbox) {
+      if (letter.traits.chained && !letter.expired(now) && letter.kept.asker() != kNoNode)
+        add(letter.kept.asker());
+    }
   }
-  std::sort(names.begin(), names.end());
-  return names;
+  return {found.begin(), found.end()};
 }
 
 Remains unreported_in(const EntityShard& shard) {

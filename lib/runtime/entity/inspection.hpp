@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/model/allocation.hpp"
 #include "runtime/entity/entity_table.hpp"
 
 namespace shardbus::runtime {
@@ -36,9 +37,7 @@ Awaited awaited_in(const Work& work, Time now, Time until = kNever, bool with_cl
 bool is_from_handler(const Letter& letter);
 // Whether `awaited_in` finds anything for an entity that has a host.
 bool has_work_queued_by(const EntityTable& table, Time until, Time now);
-// The shards without a host in which a handler's ask waits, or any awaited message if the whole
-// cluster stops. Ordered.
-std::vector<ShardName> unserved_shards(const EntityTable& table, Time now, bool cluster_stops);
+std::vector<UnservedShard> unserved_shards(const EntityTable& table, Time now, bool all_leave);
 Remains unreported_in(const EntityShard& shard);
 struct EntityActivity {
   bool active = false;

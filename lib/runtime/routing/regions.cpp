@@ -273,7 +273,7 @@ void Regions::on_region_command(NodeKey from, const ControlMessage& command) {
     coordinator_ = from;
     RegionReport answer = shards_.report(request->term, request->claimant);
     answer.keeps = unowned_.types_to_keep();
-    answer.unserved = unserved_shards(entities_.table, context_.now, !context_.others_stay);
+    answer.unserved = unserved_shards(entities_.table, context_.now, context_.all_leave);
     if (from == context_.self()) return context_.listener->on_control(from, std::move(answer));
     (void)links_.send_control(from, answer);
     return;

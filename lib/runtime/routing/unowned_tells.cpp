@@ -27,7 +27,9 @@ std::vector<std::string> UnownedTells::types_to_keep() {
   }
   for (Type& type : shards_.types()) {
     TypeInfo& info = *type.info;
-    info.kept_for_tells = names.contains(type.name) && !info.hosted() && !info.announced;
+    // The worker of a leaving peer may be about to come, and asks should wait for that.
+    info.kept_for_tells = names.contains(type.name) && !info.hosted() && !info.announced &&
+                          !entities_.watchdog.peer_leaves();
   }
   return {names.begin(), names.end()};
 }

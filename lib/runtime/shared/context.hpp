@@ -238,7 +238,7 @@ struct DataContext {
   bool memory_full = false;  // for this pass
   bool joining = false;      // it does not know the cluster's types yet
   bool leaving = false;      // it gets no more shards, except for a last worker
-  bool others_stay = true;   // false: it leaves, and so do all members that it can hear
+  bool all_leave = false;    // see Standing
   bool accepted = false;     // what is sent now was accepted before: no full queue refuses it
   // Once the pulse passes this, inline handlers wait for the next pass, so that others get a turn.
   Time slice_end = kNever;
