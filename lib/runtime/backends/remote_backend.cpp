@@ -151,6 +151,17 @@ bool RemoteBackend::may_start_unread(const EntityShard& shard, Time sent_until) 
   return unread;
 }
 
+bool RemoteBackend::cancel_queued(const EntityShard& shard) {
+  bool found = false;
+  for (const Cell::Owner& cell : shard.cells) {
+    if (cell->work == nullptr || cell->work->turns.empty()) continue;
+    if (workers_.activations().of(*cell) == nullptr) continue;
+    by_turn_.cancel(*cell, false);
+    found = true;
+  }
+  return found;
+}
+
 void RemoteBackend::on_pong(std::uint64_t session) {
   if (Worker* const worker = workers_.find(session)) worker->pings.on_pong();
   by_turn_.answer_fences().on_pong(session);

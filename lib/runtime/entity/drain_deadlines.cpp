@@ -159,15 +159,19 @@ bool DrainDeadlines::only_awaits_asks(const EntityShard& shard) const {
   return found;
 }
 
-// A message that is still on its way to the worker would run after those of the next host.
+// A message that is still on its way to the worker would run after those of the next host. So would
+// one that is queued there, until the worker has read its CANCEL.
 bool DrainDeadlines::may_abandon(EntityShard& shard) const {
   // A stuck hook can cause new turns for ever.
   const Time latest =
       shard.progress.advanced + context_.config.handoff_timeout + context_.config.worker_lease;
-  if (context_.now >= std::min(cutoff_, latest) ||
-      !shard.backend->may_start_unread(shard, shard.progress.advanced))
+  if (context_.now >= std::min(cutoff_, latest)) return true;
+  DrainProgress& progress = shard.progress;
+  if (progress.cancelled <= progress.advanced && shard.backend->cancel_queued(shard))
+    progress.cancelled = context_.now;
+  if (!shard.backend->may_start_unread(shard, std::max(progress.advanced, progress.cancelled)))
     return true;
-  shard.progress.recheck = context_.now + kLongHandlerCheck;
+  progress.recheck = context_.now + kLongHandlerCheck;
   return false;
 }
 

@@ -165,6 +165,7 @@ struct DrainProgress {
   Time handler_seen{};                        // when that last found one
   Time awaited_lease = kNever;                // so that each pass asks for its release once
   Time recheck{};         // while its time is up, but its worker has unread messages
+  Time cancelled{};       // when its workers were last told to start no queued turn
   bool waiting = false;   // for a handler that a graceful stop lets finish
   bool overdue = false;   // one has outlasted handoff_timeout
   bool optional = false;  // for a split or merge, which any worker can go back on

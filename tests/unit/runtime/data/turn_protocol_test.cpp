@@ -18,6 +18,7 @@ class TurnProtocolTest : public PlaneTest {
     config.ping_interval = 1h;
     config.buffered_messages = 100;
     config.client_credit = 20;
+    config.worker_lease = 2s;
     return config;
   }
   template <class E>
@@ -153,6 +154,45 @@ TEST_F(TurnProtocolTest, ATickThatHasRunDoesNotComeAgainAfterAMove) {
   attach({});
   wait(1s);
   EXPECT_EQ(turns(), Names{});
+}
+
+// Until then it may start the queued message, which would run after the later one.
+TEST_F(TurnProtocolTest, AStoppingWorkerIsAbandonedOnlyOnceItHasReadTheCancel) {
+  attach({});
+  const std::uint32_t stopping = worker_;
+  tell("stuck");
+  tell("queued");
+  ASSERT_EQ(turns(), (Names{"stuck", "queued"}));
+  attach({});
+  std::string offer, pong;
+  wire::encode_offer(offer, {});
+  wire::encode_empty(pong, wire::Kind::pong);
+  const auto say = [&](const std::string& bytes) {
+    pass(node_, [&] { node_.plane->front().on_frame(stopping, false, bytes); });
+  };
+  say(offer);
+  tell("later");
+  bool cancelled = false;
+  const auto answer_pings = [&](bool until_cancel) {
+    const Envelopes got = received(stopping);
+    for (const wire::Envelope& envelope : got.all) {
+      cancelled |= envelope.kind == wire::Kind::cancel;
+      if (envelope.kind == wire::Kind::ping && !(cancelled && until_cancel)) say(pong);
+    }
+  };
+  for (int step = 0; step < 1000 && !cancelled; ++step) {
+    wait(50ms);
+    answer_pings(true);
+  }
+  ASSERT_TRUE(cancelled);
+  wait(500ms);
+  EXPECT_EQ(turns(), Names{});
+  say(pong);
+  for (int step = 0; step < 4; ++step) {
+    wait(50ms);
+    answer_pings(false);
+  }
+  EXPECT_EQ(turns(), Names{"later"});
 }
 
 TEST_F(TurnProtocolTest, AMoveSparesTheHandlerOfAWorkerWithoutTheTransferFeature) {
