@@ -18,7 +18,11 @@ const ACTIONS = {
   pause: { label: "Pause", done: "Paused", risk: "" },
   resume: { label: "Resume", done: "Resumed", risk: "" },
   retry: { label: "Retry", done: "Retrying", risk: "" },
-  skip: { label: "Skip", done: "Skipping", risk: "Its receiver will not get it, nor any events that were lost." },
+  skip: {
+    label: "Skip",
+    done: "Skipping",
+    risk: "Its receiver will not get it, nor any events that were lost.",
+  },
   replay: {
     label: "Replay",
     done: "Replaying",

@@ -43,7 +43,8 @@ ADOPTED = (
     Conversion("hidden", "hidden", "0.2.0", "stateWithNew", keeps_content=False),
     # 0.3.0: an omitted field in a state from 0.2.0 "is empty, whatever New gives it". A map from
     # New is emptied but not nil, and programs for that release may write to it.
-    Conversion("omitted", "omitted", "0.2.0", "stateWithNew", keeps_content=False, as_released=True),
+    Conversion("omitted", "omitted", "0.2.0", "stateWithNew", keeps_content=False,
+               as_released=True),
 )
 LEAVES = (
     shape("uint64", "uint64(math.MaxUint64)"),
