@@ -29,19 +29,15 @@ bool Homes::may_own(const Peer& peer, const std::string& type, std::size_t count
 
 // A leaver without shards may be about to be declared drained. One whose worker was sent away
 // announces the type no longer, so only a shard of that type shows that its settings fit.
-const Peer* Homes::last_server(const std::string& name, const Type& type,
-                               const Loads& totals) const {
-  if (type.strict) return nullptr;  // a node that announces no strict type loses its lease
-  for (const Peer& peer : members_.peers()) {
-    if (!members_.usable(peer.key) || std::ranges::count(peer.stop.served, name) == 0) continue;
-    const auto owns = [&peer](const Shard& shard) { return shard.entry.owner == peer.key; };
-    const auto total = totals.find(peer.key);
-    const bool has_shards = total != totals.end() && total->second > 0;
-    if ((has_shards && can_host(peer, name, type.count())) ||
-        std::ranges::any_of(type.shards, owns))
-      return &peer;
-  }
-  return nullptr;
+bool Homes::has_last_worker(const Peer& peer, const std::string& name, const Type& type,
+                            const Loads& totals) const {
+  if (type.strict) return false;  // a node that announces no strict type loses its lease
+  if (std::ranges::count(peer.stop.served, name) == 0 || !members_.usable(peer.key)) return false;
+  const auto owns = [&peer](const Shard& shard) { return shard.entry.owner == peer.key; };
+  const auto total = totals.find(peer.key);
+  const bool has_shards = total != totals.end() && total->second > 0;
+  return (has_shards && can_host(peer, name, type.count())) ||
+         std::ranges::any_of(type.shards, owns);
 }
 
 // Where shards of a type may go. A cordoned node is better than none, and so is one that is

@@ -20,9 +20,9 @@ class Homes {
   [[nodiscard]] bool may_own(const Peer& peer, const std::string& type, std::size_t count) const;
   [[nodiscard]] std::vector<const Peer*> homes_for(const std::string& type,
                                                    std::size_t count) const;
-  // A leaving node that still has a worker for the type, and can take its shards; may be null.
-  [[nodiscard]] const Peer* last_server(const std::string& name, const Type& type,
-                                        const Loads& totals) const;
+  // Whether it is a leaving node that still has a worker for the type, and can take its shards.
+  [[nodiscard]] bool has_last_worker(const Peer& peer, const std::string& name, const Type& type,
+                                     const Loads& totals) const;
   [[nodiscard]] NodeKey pin_of(const ShardName& shard) const;
   [[nodiscard]] bool may_rehome(const std::string& name, NodeKey from) const;
   [[nodiscard]] bool fixed(const ShardName& name, const Shard& shard, const Peer* owner) const;

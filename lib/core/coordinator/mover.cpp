@@ -60,8 +60,10 @@ void Mover::plan_type(Time now, const std::string& name, Type& type, Loads& tota
   if (durable && budget == 0 && is_served(name, type)) return;
   PlacementSnapshot view = planning_.snapshot(now, name, type, totals, budget, type.steering);
   if (view.nodes.empty()) {
-    if (const Peer* const to = homes_.last_server(name, type, totals))
-      move_to_last_worker(now, type, to->key, view);
+    for (const Peer& peer : members_.peers()) {
+      if (homes_.has_last_worker(peer, name, type, totals))
+        move_to_last_worker(now, type, peer.key, view);
+    }
     return formers_.drop_unhosted(now, name, type, view);
   }
   type.unhosted_since = kNever;

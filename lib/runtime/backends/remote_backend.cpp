@@ -151,11 +151,12 @@ bool RemoteBackend::may_start_unread(const EntityShard& shard, Time sent_until) 
   return unread;
 }
 
-bool RemoteBackend::cancel_queued(const EntityShard& shard) {
+bool RemoteBackend::cancel_queued(const EntityShard& shard, Time since) {
   bool found = false;
   for (const Cell::Owner& cell : shard.cells) {
     if (cell->work == nullptr || cell->work->turns.empty()) continue;
-    if (workers_.activations().of(*cell) == nullptr) continue;
+    if (cell->work->turns.back()->since < since || workers_.activations().of(*cell) == nullptr)
+      continue;
     by_turn_.cancel(*cell, false);
     found = true;
   }

@@ -63,7 +63,7 @@ class RemoteBackend final : public Backend {
   std::optional<Duration> port_wait(const EntityShard& shard, const Cell& cell) override;
   PortLimits port_limits(const Cell& cell) override;
   bool may_start_unread(const EntityShard& shard, Time sent_until) override;
-  bool cancel_queued(const EntityShard& shard) override;
+  bool cancel_queued(const EntityShard& shard, Time since) override;
   bool keeps_objects(const EntityShard& shard) override;
   bool can_resume(const EntityShard& shard) override;
   bool prepare_host(EntityShard& shard, bool large) override;

@@ -167,8 +167,7 @@ bool DrainDeadlines::may_abandon(EntityShard& shard) const {
       shard.progress.advanced + context_.config.handoff_timeout + context_.config.worker_lease;
   if (context_.now >= std::min(cutoff_, latest)) return true;
   DrainProgress& progress = shard.progress;
-  if (progress.cancelled <= progress.advanced && shard.backend->cancel_queued(shard))
-    progress.cancelled = context_.now;
+  if (shard.backend->cancel_queued(shard, progress.cancelled)) progress.cancelled = context_.now;
   if (!shard.backend->may_start_unread(shard, std::max(progress.advanced, progress.cancelled)))
     return true;
   progress.recheck = context_.now + kLongHandlerCheck;

@@ -87,7 +87,7 @@ bool has_work_queued_by(const EntityTable& table, Time until, Time now) {
 }
 
 std::vector<UnservedShard> unserved_shards(const EntityTable& table, Time now, bool all_leave) {
-  constexpr std::size_t kEntriesMax = 1024;  // the others are in a later report
+  constexpr std::size_t kEntriesMax = 1024;
   std::set<UnservedShard> found;
   for (const std::unique_ptr<Work>& work : table.works()) {
     if (work->cell == nullptr || work->shard->pause != Pause::no_host) continue;

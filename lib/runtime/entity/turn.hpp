@@ -255,8 +255,9 @@ class Backend {
   // Whether a host may yet read and start open turns, or messages that were sent until then. It is
   // asked to confirm that it has read them.
   virtual bool may_start_unread(const EntityShard& /*shard*/, Time /*sent_until*/) { return false; }
-  // Tells the hosts to start none of the turns that they have queued. False if none is open.
-  virtual bool cancel_queued(const EntityShard& /*shard*/) { return false; }
+  // Tells the hosts to start no queued turn of the entities that have got one `since`. False if
+  // there is no such entity.
+  virtual bool cancel_queued(const EntityShard& /*shard*/, Time /*since*/) { return false; }
   // Whether the shard's host can keep dormant objects, and will go on hosting it.
   virtual bool keeps_objects(const EntityShard& shard) = 0;
   // Whether its host can serve again after half a drain, from kept objects or saved states.
