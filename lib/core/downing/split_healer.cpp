@@ -24,6 +24,10 @@ ClusterSide side_of(const MemberSet& set, const KeySet& present) {
     insert(side.members, member.node.key);
   }
   side.quorum = !set.evidence && 2 * side.members.size() > set.members.size();
+  if (!set.counted) {  // it can be committed only with a majority of the previous list too
+    const auto is_present = [&present](NodeKey key) { return contains(present, key); };
+    side.quorum &= 2 * std::ranges::count_if(set.previous, is_present) > std::ssize(set.previous);
+  }
   return side;
 }
 

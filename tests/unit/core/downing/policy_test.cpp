@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "core/downing/downing.hpp"
+#include "core/downing/split_healer.hpp"
 
 namespace shardbus::downing::policy_test {
 namespace {
@@ -382,6 +383,17 @@ TEST(Rules, ShowTheirSettings) {
   EXPECT_EQ(to_text(Rules{DowningPolicy::static_quorum, 3}), "static-quorum quorum_size=3");
   EXPECT_FALSE(too_many_members({DowningPolicy::static_quorum, 2}, 3));
   EXPECT_TRUE(too_many_members({DowningPolicy::static_quorum, 2}, 4));
+}
+
+// Otherwise a side that can decide nothing outranks one that works, and neither gives up.
+TEST(Sides, AJoinerGivesNoQuorumUntilItsAdmissionCanBeCommitted) {
+  MemberSet set = set_of(0b111);
+  set.counted = false;
+  set.previous = {key_of(0), key_of(1)};
+  EXPECT_FALSE(side_of(set, {key_of(0), key_of(2)}).quorum);
+  EXPECT_TRUE(side_of(set, {key_of(0), key_of(1)}).quorum);
+  set.counted = true;
+  EXPECT_TRUE(side_of(set, {key_of(0), key_of(2)}).quorum);
 }
 
 }  // namespace
