@@ -83,7 +83,11 @@ void ControlPlane::on_delta(Time now, NodeKey from, const TableDelta& delta) {
 }
 
 void ControlPlane::on_message(Time now, NodeKey from, const ControlMessage& message) {
-  if (parts_->enter(now)) std::visit(Recipient{*parts_, from}, message);
+  if (parts_->enter(now)) return std::visit(Recipient{*parts_, from}, message);
+  if (const auto* const digest = std::get_if<Digest>(&message)) {
+    parts_->context.now = now;
+    parts_->intake.on_linked_after_stop(from, *digest);
+  }
 }
 
 void ControlPlane::on_traffic(Time now, NodeKey from) {

@@ -69,6 +69,18 @@ void DigestIntake::on_linked(NodeKey from, const Digest& digest) {
   if (behind) gossip_.answer(from);
 }
 
+// Only the last member can tell those that left before it that their removal counts. Its last
+// published digest may be lost, and it cannot close before they do.
+void DigestIntake::on_linked_after_stop(NodeKey from, const Digest& digest) {
+  const MemberSet& set = roster_.set();
+  const bool was_last = roster_.self_leaving() && roster_.in_set() && set.members.size() == 1;
+  if (!was_last || digest.from.key != from || digest.cluster_id != roster_.cluster_id() ||
+      std::ranges::count(set.left, from) == 0)
+    return;
+  directory_.remember(digest.from);
+  gossip_.answer(from);
+}
+
 void DigestIntake::note_peer(const Digest& digest) {
   directory_.note(digest);
   liveness_.note_counting(digest);

@@ -23,6 +23,7 @@ class DigestIntake {
 
   void accept(const Digest& digest);
   void on_linked(NodeKey from, const Digest& digest);
+  void on_linked_after_stop(NodeKey from, const Digest& digest);
 
  private:
   void note_peer(const Digest& digest);
