@@ -69,10 +69,8 @@ Store::Timed<Lease> MemoryDatabase::acquire(const Owner& owner, milliseconds dur
 Outcome MemoryDatabase::repartition(const Partition& next,
                                     const std::vector<std::uint32_t>& shards) {
   MemoryType& type = types_[next.type];
-  const auto stored = type.partitions.find({next.layout, next.root});
-  if (stored != type.partitions.end()) {
-    if (const auto outcome = settled_by(stored->second, next)) return *outcome;
-  }
+  const Partition stored = family_partitions({{next.type, next.layout, next.root}}).front();
+  if (const auto outcome = settled_by(stored, next)) return *outcome;
   std::vector<MemoryLease*> expired;
   for (const std::uint32_t shard : shards) {
     const auto lease = type.leases.find(shard);
@@ -81,8 +79,19 @@ Outcome MemoryDatabase::repartition(const Partition& next,
     expired.push_back(&lease->second);
   }
   for (MemoryLease* lease : expired) lease->expires_ms = 0;  // even if the clock is set back
-  type.partitions[{next.layout, next.root}] = next;
+  (type.partitions[{next.layout, next.root}] = next).replaces.reset();
   return Outcome::committed;
+}
+
+std::vector<Partition> MemoryDatabase::family_partitions(const std::vector<Family>& families) {
+  std::vector<Partition> maps(families.size());
+  for (std::size_t i = 0; i < families.size(); ++i) {
+    const auto type = types_.find(families[i].type);
+    if (type == types_.end()) continue;
+    const auto stored = type->second.partitions.find({families[i].layout, families[i].root});
+    if (stored != type->second.partitions.end()) maps[i] = stored->second;
+  }
+  return maps;
 }
 
 Partition MemoryDatabase::newest_partition(const std::string& name, const std::string& layout) {

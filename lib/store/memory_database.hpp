@@ -75,6 +75,7 @@ class MemoryDatabase : public Session {
   std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes) override;
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override;
   Partition newest_partition(const std::string& name, const std::string& layout) override;
+  std::vector<Partition> family_partitions(const std::vector<Family>& families) override;
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override;
   std::vector<std::optional<Operation>> find_operations(
       const std::vector<OperationKey>& keys) override;

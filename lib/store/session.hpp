@@ -39,6 +39,7 @@ class Session {
   virtual std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes) = 0;
   virtual Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) = 0;
   virtual Partition newest_partition(const std::string& name, const std::string& layout) = 0;
+  virtual std::vector<Partition> family_partitions(const std::vector<Family>& families) = 0;
 
   virtual std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) = 0;
   virtual std::vector<std::optional<Operation>> find_operations(
@@ -103,7 +104,8 @@ class ScanCollector {
 
 // The outcome of a repartition that the family's stored map decides alone.
 inline std::optional<Outcome> settled_by(const Partition& stored, const Partition& next) {
-  if (stored.version < next.version) return std::nullopt;
+  if (stored.version < next.version && next.replaces.value_or(stored.version) == stored.version)
+    return std::nullopt;
   const bool repeated = stored.version == next.version && stored.map == next.map;
   return repeated ? Outcome::committed : Outcome::conflict;
 }

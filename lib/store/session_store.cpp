@@ -188,6 +188,14 @@ void SessionStore::newest_partition(std::string type, std::string layout, Done<P
                    }));
 }
 
+void SessionStore::family_partitions(std::vector<Family> families,
+                                     Done<std::vector<Partition>> done) {
+  const std::size_t bytes = families.size() * kRequestRowBytes;
+  submit(make_call(
+      CallKind::load, bytes, std::move(done),
+      [all = std::move(families)](Session& session) { return session.family_partitions(all); }));
+}
+
 void SessionStore::load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) {
   const std::size_t bytes = keys.size() * kRequestRowBytes;
   submit(make_call(CallKind::load, bytes, std::move(done),

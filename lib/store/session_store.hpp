@@ -80,6 +80,7 @@ class SessionStore : public Store,
   void summarize(Done<std::vector<TypeSummary>> done) override;
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
   void newest_partition(std::string type, std::string layout, Done<Partition> done) override;
+  void family_partitions(std::vector<Family> families, Done<std::vector<Partition>> done) override;
   void scan(Scan range, Done<ScanPage> done) override;
   void keep_indexes(const std::shared_ptr<const IndexesByType>& /*wanted*/) override {}
   void read_index(IndexRead read, Done<IndexEntries> done) override;

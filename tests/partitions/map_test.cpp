@@ -46,6 +46,20 @@ TEST(PartitionMapTest, EachSplitHalvesItsShardWhateverTheCount) {
   }
 }
 
+TEST(PartitionMapTest, FamiliesAreComparedByPlace) {
+  using Places = std::vector<std::uint32_t>;
+  TypeMap one{"cart", 2};
+  TypeMap other = one;
+  ASSERT_TRUE(change(one, OrderKind::split, 1));
+  EXPECT_EQ(changed_places(one.map, other.map, ShardId{0}), Places{});
+  EXPECT_EQ(changed_places(one.map, other.map, ShardId{1}), (Places{0, 1}));
+  ASSERT_TRUE(change(other, OrderKind::split, 0));
+  ASSERT_TRUE(change(other, OrderKind::split, 1));  // its half is shard 3, not 2
+  EXPECT_EQ(changed_places(one.map, other.map, ShardId{1}), Places{});
+  ASSERT_TRUE(change(other, OrderKind::split, 3));
+  EXPECT_EQ(changed_places(one.map, other.map, ShardId{1}), (Places{1, 2}));
+}
+
 TEST(PartitionMapTest, EveryChangeMovesIdsBetweenItsTwoShardsOnly) {
   const std::vector<std::string> all = ids(400);
   const std::array kinds{OrderKind::split, OrderKind::merge, OrderKind::isolate,

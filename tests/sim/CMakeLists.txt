@@ -243,6 +243,13 @@ shardbus_seeds(workers_change_nodes --enqueue --versions --seed 113161610563 --s
 # In this one a handler on a leaving node asks a shard whose owner has just lost its worker.
 shardbus_seeds(asks_stranded_shard --quiescent --seed 227909333653 --seeds 1)
 
+# In these a failover loses a partition map during a split brain.
+shardbus_seeds(lost_map --subscriptions --splits --rollbacks --seed 820307914079 --seeds 1)
+shardbus_seeds(lost_map_followed --followers --splits --rollbacks --seed 204113210239 --seeds 1)
+
+# In this one the last member's final digest is lost, while another leaver waits for it.
+shardbus_seeds(final_digest_lost --rollbacks --seed 580759562973 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

@@ -82,6 +82,23 @@ void Bank::start_refusals() {
   });
 }
 
+std::function<void()> Bank::detach_standby() {
+  branch_.books.expect_rollbacks();
+  return [this, data = world_.database().data().detach_standby(),
+          books = branch_.books.detach_standby(), stored = stored_.detach_standby(),
+          mirrored = subscribers_ ? subscribers_->audit().detach_standby() : nullptr] {
+    data();
+    books();
+    stored();
+    if (mirrored) mirrored();
+    old_leases_end_ = world_.now() + world_.config().data.store.lease_time;
+    for (auto& [key, attempt] : open_) {
+      attempt.floor = 0;
+      attempt.may_read_lost = true;
+    }
+  };
+}
+
 void Bank::plan_failovers(Duration until) {
   branch_.books.expect_rollbacks();
   Random& random = branch_.random;
@@ -89,22 +106,7 @@ void Bank::plan_failovers(Duration until) {
     at += milliseconds(random.between(100, 3000));
     const Duration lag = milliseconds(random.below(8U << random.below(9)));
     if (at + lag >= until) return;
-    world_.after(at, [this, lag] {
-      world_.after(lag,
-                   [this, data = world_.database().data().detach_standby(),
-                    books = branch_.books.detach_standby(), stored = stored_.detach_standby(),
-                    mirrored = subscribers_ ? subscribers_->audit().detach_standby() : nullptr] {
-                     data();
-                     books();
-                     stored();
-                     if (mirrored) mirrored();
-                     old_leases_end_ = world_.now() + world_.config().data.store.lease_time;
-                     for (auto& [key, attempt] : open_) {
-                       attempt.floor = 0;
-                       attempt.may_read_lost = true;
-                     }
-                   });
-    });
+    world_.after(at, [this, lag] { world_.after(lag, detach_standby()); });
     at += lag;
   }
 }

@@ -31,6 +31,8 @@ class Bank {
   void start_following() { followers_.emplace(world_, branch_, accounts_); }
   void start_subscribing() { subscribers_.emplace(world_, branch_); }
   void use_slot_ids() { attempted_slots_.emplace(); }
+  // A standby stops following. The result promotes it.
+  std::function<void()> detach_standby();
   // Every few seconds, a standby falls behind and is then promoted.
   void plan_failovers(Duration until);
   // No new requests; retries go on.

@@ -107,6 +107,12 @@ class Database::Audited final : public store::MemoryDatabase {
                           " committed under a stale epoch: " + text_of(fence) + ", but " +
                           to_text(NodeKey{grant.holder}) + " has " + std::to_string(grant.epoch));
     }
+    store::Fence& last = written_under_.try_emplace({fence.type, write.id}, fence).first->second;
+    if (last.shard != fence.shard && last.timeline != 0 && MemoryDatabase::holds(last)) {
+      owner_.ledger_.fail(write.id + " is written under " + text_of(fence) + ", while " +
+                          text_of(last) + " is still valid for it");
+    }
+    last = fence;
     if (owner_.config_.breaks.concerns_subscriptions()) {
       MemoryDatabase::apply(fence, with_breaks(write), now);
     } else {
@@ -135,6 +141,7 @@ class Database::Audited final : public store::MemoryDatabase {
 
   Database& owner_;
   std::map<std::pair<std::string, std::uint32_t>, Grant> grants_;
+  std::map<std::pair<std::string, std::string>, store::Fence> written_under_;  // by type and id
   std::uint64_t writer_ = 0;
 };
 

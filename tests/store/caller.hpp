@@ -107,6 +107,10 @@ struct Caller {
     return call<Partition>(&Store::newest_partition, std::move(name), std::move(layout)).get();
   }
 
+  std::vector<Partition> family_partitions(std::vector<Family> families) const {
+    return call<std::vector<Partition>>(&Store::family_partitions, std::move(families)).get();
+  }
+
   std::shared_ptr<const Commit> next(std::vector<ShardCommit> shards) {
     return std::make_shared<const Commit>(Commit{key, ++number, std::move(shards)});
   }

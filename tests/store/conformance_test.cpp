@@ -239,6 +239,28 @@ TEST_P(Conformance, TheNewestMapsAreDescribedAndChangeNoLayout) {
   EXPECT_TRUE(a.store->describe().types.empty());
 }
 
+TEST_P(Conformance, TheMapOfEachFamilyCanBeRead) {
+  a.repartition({"cart", "8", 2, 1, "second"});
+  a.repartition({"cart", "8", 5, 2, "fifth"});
+  Ids maps;
+  for (const Partition& one : b.family_partitions({{"cart", "8", 5},
+                                                   {"cart", "8", 3},
+                                                   {"cart", "4", 2},
+                                                   {"bag", "8", 2},
+                                                   {"cart", "8", 2}}))
+    maps.push_back(std::to_string(one.version) + one.map);
+  EXPECT_EQ(maps, (Ids{"2fifth", "0", "0", "0", "1second"}));
+}
+
+TEST_P(Conformance, AMapReplacesOnlyTheVersionThatItNames) {
+  EXPECT_EQ(a.repartition({"cart", "8", 2, 3, "lost its basis", 2}), conflict);
+  EXPECT_EQ(a.repartition({"cart", "8", 2, 1, "first", 0}), committed);
+  EXPECT_EQ(b.repartition({"cart", "8", 2, 3, "missed the first", 0}), conflict);
+  EXPECT_EQ(b.repartition({"cart", "8", 2, 3, "third", 1}), committed);
+  EXPECT_EQ(b.repartition({"cart", "8", 2, 3, "third", 1}), committed);
+  EXPECT_EQ(a.family_partitions({{"cart", "8", 2}}).at(0).map, "third");
+}
+
 TEST_P(Conformance, OfARacingAcquisitionAndRepartitionOneWins) {
   for (std::uint32_t shard = 0; shard < 20; ++shard) {
     auto change = b.start_repartition({"cart", "", shard, 1, "map"}, {shard});

@@ -50,6 +50,18 @@ std::map<ShardId, Extent> extents_of(const PartitionMap& map) {
   return extents;
 }
 
+// One family, with its places as the numbers of its shards.
+PartitionMap by_place(const PartitionMap& map, ShardId root) {
+  PartitionMap family;
+  std::map<ShardId, ShardId> places{{root, ShardId{0}}};
+  for (const Cut& cut : map.cuts) {
+    if (cut.root != root) continue;
+    places[cut.shard] = ShardId{cut.place};
+    family.cuts.push_back({ShardId{cut.place}, ShardId{0}, places[cut.parent], cut.place, cut.key});
+  }
+  return family;
+}
+
 }  // namespace
 
 const Cut* find_cut(const PartitionMap& map, ShardId shard) {
@@ -105,6 +117,14 @@ std::vector<ShardId> changed_shards(const PartitionMap& before, const PartitionM
   compare(first, second);
   compare(second, first);
   return {changed.begin(), changed.end()};
+}
+
+std::vector<std::uint32_t> changed_places(const PartitionMap& before, const PartitionMap& after,
+                                          ShardId root) {
+  std::vector<std::uint32_t> places;
+  for (const ShardId place : changed_shards(by_place(before, root), by_place(after, root)))
+    places.push_back(place.value);
+  return places;
 }
 
 }  // namespace shardbus

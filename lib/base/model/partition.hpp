@@ -63,5 +63,9 @@ bool is_valid(const PartitionMap& map, std::uint32_t shard_count);
 ShardId leaf_of(const std::vector<Cut>& cuts, ShardId root, std::string_view id);
 // The shards that have different ids under the two maps, in order.
 std::vector<ShardId> changed_shards(const PartitionMap& before, const PartitionMap& after);
+// The same for one family, by Cut::place, with 0 for the root. So it also suits two maps that have
+// numbered their shards independently.
+std::vector<std::uint32_t> changed_places(const PartitionMap& before, const PartitionMap& after,
+                                          ShardId root);
 
 }  // namespace shardbus

@@ -197,10 +197,13 @@ struct DurableShard {
   bool pinned = false;
   std::uint32_t failures = 0;  // consecutive failed commits
   Time acquire_at{};           // after the last of them
+  Time asks_again_at{};        // after a lease that it could not use
   Time asked_at{};             // for its lease, the last time
   store::Owner holder;         // who had the lease at the last attempt
   std::string refusal;         // of that attempt
   bool contested = false;      // it met the lease, layout or partition map of another node
+  std::uint64_t next_map =
+      0;  // not 0: this node's map must be stored first, as at least that version
   Records records;
   Record* last_found = nullptr;  // each turn needs its record several times
   // By entity, until its next turn. One for each open ask at most.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "wire/partition_codec.hpp"
-
 namespace shardbus::runtime {
 
 namespace {
@@ -45,6 +43,7 @@ Leases::Leases(EntityRuntime& entities, Links& links, StoreLink& link, DurableTa
       links_(links),
       link_(link),
       table_(table),
+      maps_(context_, link),
       shared_(link.store().describe().shared),
       interval_(link.renewal_interval()) {
   if (link.databases() != nullptr) link.databases()->announce(context_.self().value);
@@ -57,7 +56,10 @@ void Leases::want(DurableShard& shard) {
 void Leases::release(DurableShard& shard) {
   shard.wanted = false;
   shard.refusal.clear();
-  if (!shard.serves()) return;
+  if (shard.serves()) give_back(shard);
+}
+
+void Leases::give_back(DurableShard& shard) {
   shard.releasing = true;
   table_.batch(shard);
   if (std::exchange(shard.passed_over, false)) table_.queue(shard);
@@ -233,14 +235,16 @@ void Leases::acquire() {
   std::map<std::uint32_t, Shards> wanted;
   for (DurableShard& shard : table_.shards()) {
     if (!shard.wanted || shard.epoch != 0 || shard.acquiring) continue;
-    if (shard.acquire_at > context_.now) {
-      next_acquire_ = std::min(next_acquire_, shard.acquire_at);
+    if (const Time at = std::max(shard.acquire_at, shard.asks_again_at); at > context_.now) {
+      next_acquire_ = std::min(next_acquire_, at);
       continue;
     }
     shard.number = shard.entities.kind.info->store_number(shard.entities.id);
     if (const DatabaseSet* const databases = link_.databases())
       assign(shard, databases->home(shard.type(), shard.fence().shard));
-    if (calling_[shard.database].acquiring) {
+    if (shard.next_map != 0) {
+      store_map(shard);
+    } else if (calling_[shard.database].acquiring) {
       calling_[shard.database].more_wanted = true;
     } else {
       wanted[shard.database].push_back(&shard);
@@ -250,6 +254,16 @@ void Leases::acquire() {
     calling_[database].more_wanted = keep_most_urgent(asked, context_.now);
     acquire_from(database, asked);
   }
+}
+
+// After a failure the lease is asked for again, which displaces a holder that is gone.
+void Leases::store_map(DurableShard& shard) {
+  shard.acquiring = true;
+  maps_.store_own(shard, [this, &shard](bool stored) {
+    shard.acquiring = false;
+    if (!stored) shard.asks_again_at = context_.now + StoreLink::kRetryDelay;
+    next_acquire_ = context_.now;
+  });
 }
 
 void Leases::acquire_from(std::uint32_t database, const Shards& asked) {
@@ -268,12 +282,21 @@ void Leases::acquire_from(std::uint32_t database, const Shards& asked) {
   calling_[database].acquiring = true;
   const auto done = [this, database, asked,
                      sent = context_.now](Result<Store::Timed<store::Lease>> result) {
-    calling_[database].acquiring = false;
-    const bool more = std::exchange(calling_[database].more_wanted, false);
-    next_acquire_ =
-        std::min(next_acquire_, more ? context_.now : context_.now + StoreLink::kRetryDelay);
-    for (DurableShard* const shard : asked) shard->acquiring = false;
-    result ? on_acquired(database, asked, *result, sent) : entities_.table.sweep_by(context_.now);
+    if (!result) {
+      end_call(database, asked);
+      return entities_.table.sweep_by(context_.now);
+    }
+    link_.observe_clock(database, sent, result->now_ms);
+    Shards granted;
+    for (std::size_t i = 0; shared_ && i < asked.size(); ++i) {
+      if (result->results.at(i).granted) granted.push_back(asked[i]);
+    }
+    maps_.check(
+        database, std::move(granted),
+        [this, database, asked, sent, leases = std::move(result->results)](const Shards& unusable) {
+          end_call(database, asked);
+          on_acquired(asked, leases, unusable, sent);
+        });
   };
   const NodeInfo& self = context_.config.self;
   link_.database(database)->acquire({self.key.value, self.name, self.incarnation},
@@ -281,13 +304,32 @@ void Leases::acquire_from(std::uint32_t database, const Shards& asked) {
                                     link_.then(database, done));
 }
 
-void Leases::on_acquired(std::uint32_t database, const Shards& asked,
-                         const Store::Timed<store::Lease>& leases, Time sent) {
-  link_.observe_clock(database, sent, leases.now_ms);
+void Leases::end_call(std::uint32_t database, const Shards& asked) {
+  calling_[database].acquiring = false;
+  const bool more = std::exchange(calling_[database].more_wanted, false);
+  next_acquire_ =
+      std::min(next_acquire_, more ? context_.now : context_.now + StoreLink::kRetryDelay);
+  for (DurableShard* const shard : asked) shard->acquiring = false;
+}
+
+void Leases::on_acquired(const Shards& asked, const std::vector<store::Lease>& leases,
+                         const Shards& unusable, Time sent) {
   const std::size_t before = held_;
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    const store::Lease& lease = leases.results.at(i);
-    lease.granted ? on_grant(*asked[i], lease, sent) : on_refusal(*asked[i], lease);
+    DurableShard& shard = *asked[i];
+    if (!leases.at(i).granted) {
+      on_refusal(shard, leases[i]);
+      continue;
+    }
+    on_grant(shard, leases[i], sent);
+    shard.contested = std::ranges::count(unusable, &shard) > 0;
+    if (!shard.contested) shard.refusal.clear();
+    if (!shard.wanted) {
+      release(shard);
+    } else if (shard.contested) {
+      if (shard.next_map == 0) shard.asks_again_at = context_.now + StoreLink::kRetryDelay;
+      give_back(shard);
+    }
   }
   if (held_ == before) return;
   ++grants_;
@@ -305,18 +347,15 @@ void Leases::on_grant(DurableShard& shard, const store::Lease& lease, Time sent)
   shard.timeline = {link_.database(shard.database)->timeline().database, lease.timeline};
   calling.next_lapse = {};
   shard.holder = {};
-  shard.contested = false;
-  shard.refusal.clear();
   extend(shard, sent);
   calling.next_renewal = std::min(calling.next_renewal, sent + interval_);
-  if (!shard.wanted) release(shard);
 }
 
 void Leases::on_refusal(DurableShard& shard, const store::Lease& lease) {
   context_.count(Count::lease_retries);
   shard.contested =
       lease.holder.key != 0 || lease.partition.version > 0 || lease.layout != layout_of(shard);
-  if (lease.partition.version > 0) return report_stored_map(shard, lease.partition);
+  if (lease.partition.version > 0) return maps_.report(shard, lease.partition);
   const DatabaseSet* const databases = link_.databases();
   if (databases != nullptr) to_follow_[shard.database].push_back(&shard);
   const bool is_new = std::exchange(shard.holder, lease.holder).key != lease.holder.key;
@@ -338,18 +377,6 @@ void Leases::on_refusal(DurableShard& shard, const store::Lease& lease) {
   last_logged_ = context_.now;
   context_.listener->log(LogLevel::warn, "lease.waiting",
                          describe_lease(shard) + " reason=" + shard.refusal);
-}
-
-// The owner that stored it may have died before it could tell anybody.
-void Leases::report_stored_map(DurableShard& shard, const store::Partition& stored) {
-  PartitionAnswer found{{}, context_.self(), {}};
-  const bool readable = wire::decode_stored_map(stored.map, found.type) == Errc::ok;
-  shard.refusal = "the store has partition map " + std::to_string(stored.version) +
-                  (readable ? ", which this node has not adopted yet; all nodes must support splits"
-                            : ", which this node cannot read; upgrade it");
-  if (!readable) return;
-  shard.entities.kind.stored_map = found.type.map;
-  context_.listener->on_control(context_.self(), std::move(found));
 }
 
 // A tenth of the lease allows for clocks that run at different rates.

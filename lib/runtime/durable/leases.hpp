@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "runtime/durable/durable_table.hpp"
+#include "runtime/durable/lease_maps.hpp"
 #include "runtime/durable/store_link.hpp"
 #include "runtime/entity/entity_runtime.hpp"
 #include "runtime/net/links.hpp"
@@ -58,13 +59,15 @@ class Leases {
   void assign(DurableShard& shard, std::uint32_t database);
   void acquire();
   void acquire_from(std::uint32_t database, const Shards& asked);
-  void on_acquired(std::uint32_t database, const Shards& asked,
-                   const Store::Timed<store::Lease>& leases, Time sent);
+  void store_map(DurableShard& shard);
+  void end_call(std::uint32_t database, const Shards& asked);
+  void on_acquired(const Shards& asked, const std::vector<store::Lease>& leases,
+                   const Shards& unusable, Time sent);
+  void give_back(DurableShard& shard);
   void follow(std::uint32_t database, const Shards& shards);
   void on_followed(DurableShard& shard, store::Relocation to);
   void on_grant(DurableShard& shard, const store::Lease& lease, Time sent);
   void on_refusal(DurableShard& shard, const store::Lease& lease);
-  void report_stored_map(DurableShard& shard, const store::Partition& stored);
   [[nodiscard]] bool may_displace(const store::Owner& holder) const;
   void renew(std::uint32_t database);
   void extend(DurableShard& shard, Time sent);
@@ -78,6 +81,7 @@ class Leases {
   Links& links_;
   StoreLink& link_;
   DurableTable& table_;
+  LeaseMaps maps_;
   const bool shared_;
   const Duration interval_;
   std::deque<Calling> calling_{1};             // by database

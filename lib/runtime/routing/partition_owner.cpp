@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/raised.hpp"
+#include "runtime/entity/family_map.hpp"
 #include "shardbus/store.hpp"
 #include "wire/lifecycle_codec.hpp"
 #include "wire/partition_codec.hpp"
@@ -15,6 +16,17 @@ constexpr Duration kWriteRetry = milliseconds(100);
 constexpr Duration kReportDelayMax = std::chrono::seconds(1);
 constexpr const char* kShardsChanged = "the owner's shards have changed meanwhile; try again";
 constexpr const char* kNewerMap = "the store has a newer map; try again";
+
+// The two sides of a split brain may also have given the same shard different places.
+std::vector<ShardId> with_other_leases(const PartitionMap& before, const PartitionMap& after) {
+  std::vector<ShardId> shards = changed_shards(before, after);
+  for (const Cut& cut : before.cuts) {
+    const Cut* const now = find_cut(after, cut.shard);
+    if (std::ranges::count(shards, cut.shard) == 0 && now->place != cut.place)
+      shards.push_back(cut.shard);
+  }
+  return shards;
+}
 
 }  // namespace
 
@@ -161,14 +173,16 @@ void PartitionOwner::write(const Type& type, Change& change) {
   store::Partition next{type.name, info.layout(), info.root_of(from).value,
                         change.command.type.map.version,
                         wire::encode_stored_map(change.command.type)};
-  std::vector<std::uint32_t> leases;
-  if (change.shards.front()->kind.durable != nullptr) leases.push_back(info.store_number(from));
   change.write_at = kNever;
-  context_.config.store.custom->repartition(
-      std::move(next), std::move(leases),
-      completions_->into_pass(
-          [this, index = type.index, ticket = change.command.ticket](
-              const Result<store::Outcome>& result) { on_written(index, ticket, result); }));
+  const auto done = [this, index = type.index,
+                     ticket = change.command.ticket](const Result<store::Outcome>& result) {
+    on_written(index, ticket, result);
+  };
+  if (change.shards.front()->kind.durable == nullptr)
+    return context_.config.store.custom->repartition(std::move(next), {},
+                                                     completions_->into_pass(done));
+  replace_family_map(context_, *completions_,
+                     {std::move(next), info.map(), {info.store_number(from)}}, done);
 }
 
 void PartitionOwner::on_written(std::uint32_t type, Generation ticket,
@@ -272,17 +286,21 @@ void PartitionOwner::adopt(Type& type, const PartitionMap& map) {
     refuse(type, "a newer map was found; try again");
   }
   // This owner has not made the change: the cluster started without its stored map, or was split.
-  for (const ShardId id : changed_shards(type.info->map(), map)) {
+  for (const ShardId id : with_other_leases(type.info->map(), map)) {
     if (id.value >= type.slots()) continue;
     const Shard& shard = type.shards[id.value];
     if (!shard.region.owns() || shard.region.stopping() || shard.entities == nullptr) continue;
-    if (shard.entities->backend == nullptr) continue;
+    if (shard.entities->backend == nullptr) {
+      entities_.moves.leave_stores(*shard.entities);
+      continue;
+    }
     context_.listener->log(LogLevel::warn, "partition.adopted",
                            "type=" + type.name + " shard=" + std::to_string(id.value) +
                                " map=" + std::to_string(map.version));
     entities_.moves.drop(*shard.entities, true);
   }
   routes_.release(type, routes_.install(type, map));
+  regions_.claim_stored_shards();
 }
 
 bool PartitionOwner::settle_for(Term term) {

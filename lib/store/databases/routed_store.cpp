@@ -104,6 +104,7 @@ void page_of_letters(const SharedRouting& routing, std::uint64_t after, std::uin
 // The change stands even if this fails. A cluster that lacks one change completes it later.
 void copy_to_first(const SharedRouting& routing, Partition map, Store::Done<Outcome> done) {
   map.root = kMapCopyRoot;
+  map.replaces.reset();
   routing->pools().at(0)->repartition(
       std::move(map), {},
       [then = std::move(done)](const Result<Outcome>&) mutable { then(Outcome::committed); });
@@ -409,6 +410,21 @@ class RoutedStore final : public Store,
       done(*std::ranges::max_element(*parts, {}, &Partition::version));
     };
     in_turn<Partition>(lists(type) ? pools().numbers() : HomeList{0}, ask, std::move(newest));
+  }
+
+  void family_partitions(std::vector<Family> families, Done<std::vector<Partition>> done) override {
+    using Maps = std::vector<Partition>;
+    std::vector<EntityKey> roots;
+    roots.reserve(families.size());
+    for (const Family& one : families) roots.push_back({one.type, {}, one.root});
+    const auto send = [routing = routing_, families](const HomeList& homes, Done<Maps> then) {
+      const auto ask = [=](std::uint32_t database, Done<Maps> part) {
+        routing->pools().at(database)->family_partitions(part_in(database, homes, families),
+                                                         std::move(part));
+      };
+      in_turn<Maps>(distinct_homes(homes), ask, interleave(homes, std::move(then)));
+    };
+    with_homes(routing_, std::move(roots), std::move(done), send);
   }
 
   [[nodiscard]] std::uint32_t home(const std::string& type, std::uint32_t shard) const override {

@@ -99,6 +99,10 @@ class ServerSession final : public Session {
 
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {
     verify_database(*db_, options_, identity_);
+    if (next.replaces) {  // No failover can come between two statements of a session.
+      const Partition stored = family_partitions({{next.type, next.layout, next.root}}).front();
+      if (const auto outcome = settled_by(stored, next)) return *outcome;
+    }
     RowArray rows(row_types_, "shard");
     for (const std::uint32_t shard : shards) rows.add({shard});
     const Rows result = db_->call(
@@ -114,6 +118,18 @@ class ServerSession final : public Session {
         "ORDER BY version DESC LIMIT 1",
         {type(name), layout});
     return row.next() ? Partition{name, layout, row.u32(0), row.u64(1), row.bytes(2)} : Partition{};
+  }
+
+  std::vector<Partition> family_partitions(const std::vector<Family>& families) override {
+    RowArray asked(row_types_, "mapped_request");
+    for (const Family& one : families) asked.add({type(one.type), one.root, 0, 0, one.layout, 0});
+    std::vector<Partition> maps(families.size());
+    Rows rows = db_->query("SELECT * FROM shardbus.newer_maps($1)", {asked.value()});
+    while (rows.next()) {
+      const Family& one = families.at(rows.u64(2) - 1);
+      maps[rows.u64(2) - 1] = {one.type, one.layout, one.root, rows.u64(0), rows.bytes(1)};
+    }
+    return maps;
   }
 
   // When a set of leases changes, the server locks and rewrites all of them (renewals.sql). So a

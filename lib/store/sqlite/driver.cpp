@@ -126,6 +126,15 @@ class FileSession final : public Session {
     return row.next() ? Partition{name, layout, row.u32(0), row.u64(1), row.bytes(2)} : Partition{};
   }
 
+  std::vector<Partition> family_partitions(const std::vector<Family>& families) override {
+    Tables tables = reading(reader_);
+    std::vector<Partition> maps;
+    maps.reserve(families.size());
+    for (const Family& one : families)
+      maps.push_back(tables.partition(one.type, one.layout, one.root, 0));
+    return maps;
+  }
+
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override {
     Tables tables = reading(reader_);
     std::vector<StoredEntity> entities;

@@ -22,15 +22,15 @@ class Tables {
 
   Lease acquire(const Owner& owner, const LeaseRequest& request);
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards);
+  // Of version 0 unless the family has one that is newer than `known`.
+  Partition partition(const std::string& name, const std::string& layout, std::uint32_t root,
+                      std::uint64_t known);
   Outcome check(const Fence& fence);
   std::vector<Outcome> apply(const Commit& commit);
   // Adds the entity's size to `bytes`.
   StoredEntity load(const EntityKey& key, bool with_view, std::size_t& bytes);
 
  private:
-  // Of version 0 unless the family has one that is newer than `known`.
-  Partition partition(const std::string& name, const std::string& layout, std::uint32_t root,
-                      std::uint64_t known);
   Outcome apply_shard(const ShardCommit& shard);
   void write_entity(const Fence& fence, const EntityWrite& write, std::int64_t row);
   void write_view(std::int64_t of, const std::string& id, const std::string& view);

@@ -1,0 +1,34 @@
+// Lets a shard use a lease only if the store's partition map gives that lease the same ids as this
+// node's map does, and stores the node's map where the store lacks it. See family_map.hpp.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "runtime/durable/durable_table.hpp"
+#include "runtime/durable/store_link.hpp"
+
+namespace shardbus::runtime {
+
+class LeaseMaps {
+ public:
+  using Shards = std::vector<DurableShard*>;
+
+  LeaseMaps(DataContext& context, StoreLink& link) : context_(context), link_(link) {}
+
+  // `done` gets those of the shards that must give their new leases back, each with its `refusal`
+  // set. It runs at once if no type is split, and otherwise in a later pass.
+  void check(std::uint32_t database, Shards granted, UniqueFunction<void(const Shards&)> done);
+  // For a shard with `next_map`, once it has no lease. `done` learns whether the map is stored.
+  void store_own(DurableShard& shard, UniqueFunction<void(bool)> done);
+  // The store has a newer map, and the owner that stored it may have died before telling anybody.
+  void report(DurableShard& shard, const store::Partition& stored);
+
+ private:
+  bool agrees(DurableShard& shard, const store::Partition& stored);
+
+  DataContext& context_;
+  StoreLink& link_;
+};
+
+}  // namespace shardbus::runtime

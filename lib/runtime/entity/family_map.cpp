@@ -1,0 +1,58 @@
+#include "runtime/entity/family_map.hpp"
+
+#include <algorithm>
+
+#include "wire/partition_codec.hpp"
+
+namespace shardbus::runtime {
+
+namespace {
+
+void add_outdated_leases(const PartitionMap& stored, FamilyChange& change) {
+  const ShardId root{change.next.root};
+  for (const std::uint32_t place : changed_places(stored, change.basis, root)) {
+    const auto is_there = [&](const Cut& cut) { return cut.root == root && cut.place == place; };
+    if (place != 0 && std::ranges::none_of(stored.cuts, is_there)) continue;
+    const std::uint32_t lease = root.value + place * store::kFamilyStride;
+    if (std::ranges::count(change.leases, lease) == 0) change.leases.push_back(lease);
+  }
+}
+
+void write_family_map(Store& store, Completions& completions, FamilyChange change,
+                      Store::Done<store::Outcome> done) {
+  store.repartition(std::move(change.next), std::move(change.leases),
+                    completions.into_pass(std::move(done)));
+}
+
+}  // namespace
+
+std::optional<PartitionMap> decoded(const store::Partition& stored) {
+  TypeMap type;
+  if (stored.version > 0 && wire::decode_stored_map(stored.map, type) != Errc::ok)
+    return std::nullopt;
+  return std::move(type.map);
+}
+
+void replace_family_map(const DataContext& context, Completions& completions, FamilyChange change,
+                        Store::Done<store::Outcome> done) {
+  Store& store = *context.config.store.custom;
+  // An older member keeps a lease that the stored map contradicts, so waiting would never end.
+  if (context.has_member_before_0_4)
+    return write_family_map(store, completions, std::move(change), std::move(done));
+  store::Family family{change.next.type, change.next.layout, change.next.root};
+  auto on_read = [&store, &completions, change = std::move(change), done = std::move(done)](
+                     const Result<std::vector<store::Partition>>& stored) mutable {
+    if (stored) {
+      const std::optional<PartitionMap> map = decoded(stored->at(0));
+      if (!map) return done(store::Outcome::conflict);
+      add_outdated_leases(*map, change);
+      change.next.replaces = stored->at(0).version;
+    } else if (stored.error().code() != Errc::invalid_argument) {  // a store without that call
+      return done(stored.error());
+    }
+    write_family_map(store, completions, std::move(change), std::move(done));
+  };
+  store.family_partitions({std::move(family)}, completions.into_pass(std::move(on_read)));
+}
+
+}  // namespace shardbus::runtime
