@@ -68,8 +68,8 @@ class SHARDBUS_EXPORT Store {
   virtual std::shared_ptr<RememberStore> remember_store() { return nullptr; }
   // Stores a family's next partition map. `shards` are those that lose ids: if one has a valid
   // lease the outcome is `stale`; otherwise all their commits are visible or refused afterwards.
-  // It is `conflict` if the family has a newer map, another of that version, or not the one that
-  // it `replaces`. Repeating a stored one is `committed`. The default fails with invalid_argument.
+  // It is `conflict` if the family has a newer map, or another of that version. Repeating a
+  // stored one is `committed`. The default fails with invalid_argument.
   // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep their arguments
   virtual void repartition(store::Partition next, std::vector<std::uint32_t> shards,
                            Done<store::Outcome> done) {
@@ -96,15 +96,6 @@ class SHARDBUS_EXPORT Store {
   virtual void scan(store::Scan range, Done<store::ScanPage> done) {
     (void)range;
     done(Status(Errc::invalid_argument, "this store cannot list views or entities"));
-  }
-
-  // The map of each family, in order; version 0 if it has none. A store that can lose commits
-  // needs it. The default fails with invalid_argument, and nodes then trust the versions alone.
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep their arguments
-  virtual void family_partitions(std::vector<store::Family> families,
-                                 Done<std::vector<store::Partition>> done) {
-    (void)families;
-    done(Status(Errc::invalid_argument, "this store cannot read the map of a family"));
   }
 };
 

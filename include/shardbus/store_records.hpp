@@ -29,14 +29,6 @@ struct Partition {
   std::uint32_t root = 0;
   std::uint64_t version = 0;  // 0: none is stored
   std::string map{};          // any bytes
-  // Only for Store::repartition: the version that the family must still have.
-  std::optional<std::uint64_t> replaces{};
-};
-
-struct Family {
-  std::string type;
-  std::string layout{};
-  std::uint32_t root = 0;
 };
 
 // --- failover ---

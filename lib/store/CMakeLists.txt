@@ -53,7 +53,8 @@ if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
             row_copy.cpp schema.cpp server_rows.cpp server_session.cpp cancel.cpp hosts.cpp
-            journal.cpp operation_log.cpp repair.cpp scrub.cpp server_facts.cpp server_indexes.cpp
+            journal.cpp map_replacement.cpp operation_log.cpp repair.cpp scrub.cpp
+            server_facts.cpp server_indexes.cpp
     VERSION_1 tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
               cleanup.sql plans.sql
     VERSION_2 version_2.sql away.sql partitions.sql plans.sql

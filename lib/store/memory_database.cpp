@@ -79,8 +79,15 @@ Outcome MemoryDatabase::repartition(const Partition& next,
     expired.push_back(&lease->second);
   }
   for (MemoryLease* lease : expired) lease->expires_ms = 0;  // even if the clock is set back
-  (type.partitions[{next.layout, next.root}] = next).replaces.reset();
+  type.partitions[{next.layout, next.root}] = next;
   return Outcome::committed;
+}
+
+Outcome MemoryDatabase::replace_partition(const Partition& old, const Partition& next,
+                                          const std::vector<std::uint32_t>& shards) {
+  const Partition stored = family_partitions({{next.type, next.layout, next.root}}).front();
+  const std::optional<Outcome> outcome = settled_by(stored, old, next);
+  return outcome ? *outcome : repartition(next, shards);
 }
 
 std::vector<Partition> MemoryDatabase::family_partitions(const std::vector<Family>& families) {

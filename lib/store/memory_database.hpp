@@ -76,6 +76,8 @@ class MemoryDatabase : public Session {
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override;
   Partition newest_partition(const std::string& name, const std::string& layout) override;
   std::vector<Partition> family_partitions(const std::vector<Family>& families) override;
+  Outcome replace_partition(const Partition& old, const Partition& next,
+                            const std::vector<std::uint32_t>& shards) override;
   std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) override;
   std::vector<std::optional<Operation>> find_operations(
       const std::vector<OperationKey>& keys) override;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/hash.hpp"
+#include "base/model/family_maps.hpp"
 #include "base/model/journal.hpp"
 #include "base/model/purge.hpp"
 #include "base/model/subscription.hpp"
@@ -40,6 +41,8 @@ class Session {
   virtual Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) = 0;
   virtual Partition newest_partition(const std::string& name, const std::string& layout) = 0;
   virtual std::vector<Partition> family_partitions(const std::vector<Family>& families) = 0;
+  virtual Outcome replace_partition(const Partition& old, const Partition& next,
+                                    const std::vector<std::uint32_t>& shards) = 0;
 
   virtual std::vector<StoredEntity> load(const std::vector<EntityKey>& keys) = 0;
   virtual std::vector<std::optional<Operation>> find_operations(
@@ -104,10 +107,17 @@ class ScanCollector {
 
 // The outcome of a repartition that the family's stored map decides alone.
 inline std::optional<Outcome> settled_by(const Partition& stored, const Partition& next) {
-  if (stored.version < next.version && next.replaces.value_or(stored.version) == stored.version)
-    return std::nullopt;
+  if (stored.version < next.version) return std::nullopt;
   const bool repeated = stored.version == next.version && stored.map == next.map;
   return repeated ? Outcome::committed : Outcome::conflict;
+}
+
+// Likewise if the family must still have the map `old`.
+inline std::optional<Outcome> settled_by(const Partition& stored, const Partition& old,
+                                         const Partition& next) {
+  const bool is_old = stored.version == old.version && stored.map == old.map;
+  const std::optional<Outcome> outcome = settled_by(stored, next);
+  return outcome || is_old ? outcome : Outcome::conflict;
 }
 
 // A row keeps the shard under which it was written, so find_due searches whole families.

@@ -196,6 +196,15 @@ void SessionStore::family_partitions(std::vector<Family> families,
       [all = std::move(families)](Session& session) { return session.family_partitions(all); }));
 }
 
+void SessionStore::replace_partition(Partition old, Partition next,
+                                     std::vector<std::uint32_t> shards, Done<Outcome> done) {
+  if (Status status = check_repartition(next, shards); !status.ok()) return done(std::move(status));
+  const std::size_t bytes = old.map.size() + next.map.size() + shards.size() * kRequestRowBytes;
+  submit(make_call(CallKind::repartition, bytes, std::move(done),
+                   [from = std::move(old), to = std::move(next), all = std::move(shards)](
+                       Session& session) { return session.replace_partition(from, to, all); }));
+}
+
 void SessionStore::load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) {
   const std::size_t bytes = keys.size() * kRequestRowBytes;
   submit(make_call(CallKind::load, bytes, std::move(done),

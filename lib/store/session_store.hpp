@@ -53,6 +53,7 @@ std::shared_ptr<RememberStore> remember_through(SubmitCall submit);
 class SessionStore : public Store,
                      public DeadLetterRemover,
                      public EntityScrubber,
+                     public FamilyMapStore,
                      public IndexStore,
                      public JournalReader,
                      public BacklogReader {
@@ -81,6 +82,8 @@ class SessionStore : public Store,
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override;
   void newest_partition(std::string type, std::string layout, Done<Partition> done) override;
   void family_partitions(std::vector<Family> families, Done<std::vector<Partition>> done) override;
+  void replace_partition(Partition old, Partition next, std::vector<std::uint32_t> shards,
+                         Done<Outcome> done) override;
   void scan(Scan range, Done<ScanPage> done) override;
   void keep_indexes(const std::shared_ptr<const IndexesByType>& /*wanted*/) override {}
   void read_index(IndexRead read, Done<IndexEntries> done) override;

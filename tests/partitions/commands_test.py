@@ -378,6 +378,22 @@ def test_no_change_hides_a_map_that_only_the_store_has(postgres):
         assert boxes.all("add") == [2] * len(IDS)
 
 
+def test_a_map_that_the_database_has_lost_is_stored_again(postgres):
+    url = postgres.new_database()
+    with Boxes(2, "--store", url, "--lease-time", "2s", persistence="state") as boxes:
+        boxes.all("add")
+        for shard in ("box:0", "box:2", "box:1"):
+            boxes.ctl_json("split", shard)
+        cuts = boxes.cuts()
+        # As after a failover, which also ends every lease.
+        postgres.sql("DELETE FROM shardbus.partitions; "
+                     "UPDATE shardbus.leases SET epoch = epoch + 1, owner = 0, expires_ms = 0", url)
+        assert boxes.all("add", retry=RETRY) == [2] * len(IDS)
+        boxes.restart()
+        assert boxes.cuts() == cuts
+        assert boxes.all("add", retry=RETRY) == [3] * len(IDS)
+
+
 @pytest.mark.full
 def test_a_leave_during_a_slow_write_of_the_map_loses_no_tell(postgres):
     url = postgres.new_database()

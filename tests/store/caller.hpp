@@ -4,6 +4,7 @@
 #include <atomic>
 #include <thread>
 
+#include "base/model/family_maps.hpp"
 #include "shardbus/store.hpp"
 
 namespace shardbus::store::test {
@@ -108,7 +109,16 @@ struct Caller {
   }
 
   std::vector<Partition> family_partitions(std::vector<Family> families) const {
-    return call<std::vector<Partition>>(&Store::family_partitions, std::move(families)).get();
+    Pending<std::vector<Partition>> pending;
+    dynamic_cast<FamilyMapStore&>(*store).family_partitions(std::move(families), pending.done());
+    return pending.get();
+  }
+  Pending<Outcome> start_replacing(Partition old, Partition next,
+                                   std::vector<std::uint32_t> shards = {}) const {
+    Pending<Outcome> pending;
+    dynamic_cast<FamilyMapStore&>(*store).replace_partition(std::move(old), std::move(next),
+                                                            std::move(shards), pending.done());
+    return pending;
   }
 
   std::shared_ptr<const Commit> next(std::vector<ShardCommit> shards) {

@@ -252,13 +252,27 @@ TEST_P(Conformance, TheMapOfEachFamilyCanBeRead) {
   EXPECT_EQ(maps, (Ids{"2fifth", "0", "0", "0", "1second"}));
 }
 
-TEST_P(Conformance, AMapReplacesOnlyTheVersionThatItNames) {
-  EXPECT_EQ(a.repartition({"cart", "8", 2, 3, "lost its basis", 2}), conflict);
-  EXPECT_EQ(a.repartition({"cart", "8", 2, 1, "first", 0}), committed);
-  EXPECT_EQ(b.repartition({"cart", "8", 2, 3, "missed the first", 0}), conflict);
-  EXPECT_EQ(b.repartition({"cart", "8", 2, 3, "third", 1}), committed);
-  EXPECT_EQ(b.repartition({"cart", "8", 2, 3, "third", 1}), committed);
-  EXPECT_EQ(a.family_partitions({{"cart", "8", 2}}).at(0).map, "third");
+TEST_P(Conformance, AMapReplacesOnlyTheOneThatItNames) {
+  const Partition first{"cart", "", 2, 1, std::string("'$$\0\xff", 5)};
+  const Partition third{"cart", "", 2, 3, "third"};
+  EXPECT_EQ(a.start_replacing(first, third).get(), conflict);
+  EXPECT_EQ(a.start_replacing({}, first).get(), committed);
+  EXPECT_EQ(b.start_replacing({}, third).get(), conflict);
+  EXPECT_EQ(b.start_replacing({"cart", "", 2, 1, "another first"}, third).get(), conflict);
+  ASSERT_TRUE(a.acquire({"cart", 2 + kFamilyStride, "", 0, false, 1}).granted);
+  EXPECT_EQ(b.start_replacing(first, third, {2, 2 + kFamilyStride}).get(), stale);
+  EXPECT_EQ(b.start_replacing(first, third, {2}).get(), committed);
+  EXPECT_EQ(b.start_replacing(first, third, {2}).get(), committed);
+  EXPECT_EQ(a.family_partitions({{"cart", "", 2}}).at(0).map, "third");
+}
+
+TEST_P(Conformance, OfTwoRacingReplacementsOneWins) {
+  for (std::uint32_t root = 0; root < 20; ++root) {
+    auto lower = a.start_replacing({}, {"cart", "", root, 1, "lower"});
+    auto higher = b.start_replacing({}, {"cart", "", root, 2, "higher"});
+    const bool lower_wins = lower.get() == committed;
+    EXPECT_EQ(higher.get(), lower_wins ? conflict : committed);
+  }
 }
 
 TEST_P(Conformance, OfARacingAcquisitionAndRepartitionOneWins) {

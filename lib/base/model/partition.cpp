@@ -119,6 +119,16 @@ std::vector<ShardId> changed_shards(const PartitionMap& before, const PartitionM
   return {changed.begin(), changed.end()};
 }
 
+std::vector<ShardId> changed_leases(const PartitionMap& before, const PartitionMap& after) {
+  std::vector<ShardId> shards = changed_shards(before, after);
+  for (const Cut& cut : before.cuts) {
+    const Cut* const now = find_cut(after, cut.shard);
+    if (std::ranges::count(shards, cut.shard) == 0 && now->place != cut.place)
+      shards.push_back(cut.shard);
+  }
+  return shards;
+}
+
 std::vector<std::uint32_t> changed_places(const PartitionMap& before, const PartitionMap& after,
                                           ShardId root) {
   std::vector<std::uint32_t> places;

@@ -63,8 +63,10 @@ bool is_valid(const PartitionMap& map, std::uint32_t shard_count);
 ShardId leaf_of(const std::vector<Cut>& cuts, ShardId root, std::string_view id);
 // The shards that have different ids under the two maps, in order.
 std::vector<ShardId> changed_shards(const PartitionMap& before, const PartitionMap& after);
-// The same for one family, by Cut::place, with 0 for the root. So it also suits two maps that have
-// numbered their shards independently.
+// Those, and the shards to which the two sides of a split brain have given different places.
+std::vector<ShardId> changed_leases(const PartitionMap& before, const PartitionMap& after);
+// Like changed_shards for one family, by Cut::place, with 0 for the root. So it also suits two maps
+// that have numbered their shards independently.
 std::vector<std::uint32_t> changed_places(const PartitionMap& before, const PartitionMap& after,
                                           ShardId root);
 

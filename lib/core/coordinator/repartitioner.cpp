@@ -100,7 +100,7 @@ void Repartitioner::on_stored(const PartitionMap& reported) {
     if (change_->phase == Phase::changing) learn(map);
     return;
   }
-  const std::vector<ShardId> changed = changed_shards(type_.map, map);
+  const std::vector<ShardId> changed = changed_leases(type_.map, map);
   const auto stays = [&](ShardId id) { return uses(id) && has_shard(map, type_.shard_count, id); };
   if (changed.size() != 2 || std::ranges::count_if(changed, stays) != 1) return learn(map);
   if (change_ && change_->phase < Phase::changing)

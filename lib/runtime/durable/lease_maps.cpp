@@ -11,57 +11,62 @@ namespace shardbus::runtime {
 // The map is read after the grant. From then on, a change of the lease's ids waits for its end.
 void LeaseMaps::check(std::uint32_t database, Shards granted,
                       UniqueFunction<void(const Shards&)> done) {
+  for (DurableShard* const shard : granted) {
+    shard->contested = false;
+    shard->refusal.clear();
+  }
+  if (!shared_) return done({});
   // Under version 0, the store itself refuses the lease if it has any map.
   std::erase_if(granted, [](const DurableShard* shard) {
     return shard->entities.kind.info->map().version == 0;
   });
   if (granted.empty()) return done({});
+  const std::shared_ptr<Store> store = link_.database(database);
+  auto* const maps = dynamic_cast<FamilyMapStore*>(store.get());
+  if (maps == nullptr) return done({});
   std::map<std::pair<const TypeInfo*, std::uint32_t>, std::size_t> known;
-  std::vector<store::Family> families;
-  std::vector<std::size_t> family_of;
-  for (const DurableShard* const shard : granted) {
+  std::vector<Family> families;
+  std::vector<Shards> members;
+  for (DurableShard* const shard : granted) {
     const TypeInfo& type = *shard->entities.kind.info;
     const std::uint32_t root = store::root_of(shard->number);
     const auto [family, is_new] = known.try_emplace({&type, root}, families.size());
     if (is_new) families.push_back({type.name, type.layout(), root});
-    family_of.push_back(family->second);
+    members.resize(families.size());
+    members[family->second].push_back(shard);
   }
-  auto on_read = [this, granted = std::move(granted), family_of = std::move(family_of),
-                  done = std::move(done)](
-                     const Result<std::vector<store::Partition>>& stored) mutable {
-    if (!stored && stored.error().code() == Errc::invalid_argument)
-      return done({});  // a store without that call
-    Shards refused;
-    for (std::size_t i = 0; i < granted.size(); ++i) {
-      if (stored && agrees(*granted[i], stored->at(family_of[i]))) continue;
-      if (!stored)
-        granted[i]->refusal = "the store's partition map is unknown: " + stored.error().message();
-      refused.push_back(granted[i]);
-    }
-    done(refused);
-  };
-  link_.database(database)->family_partitions(std::move(families),
-                                              link_.completions()->into_pass(std::move(on_read)));
+  auto on_read =
+      [this, granted = std::move(granted), members = std::move(members),
+       done = std::move(done)](const Result<std::vector<store::Partition>>& stored) mutable {
+        if (!stored) return done(granted);
+        Shards unusable;
+        for (std::size_t i = 0; i < members.size(); ++i)
+          compare(members[i], stored->at(i), unusable);
+        done(unusable);
+      };
+  maps->family_partitions(std::move(families), link_.then(database, std::move(on_read)));
 }
 
-bool LeaseMaps::agrees(DurableShard& shard, const store::Partition& stored) {
-  const TypeInfo& type = *shard.entities.kind.info;
-  if (shard.number != type.store_number(shard.entities.id)) {
-    shard.refusal = "the partition map has just changed";
-    return false;
-  }
+void LeaseMaps::compare(const Shards& family, const store::Partition& stored, Shards& unusable) {
+  const TypeInfo& type = *family.front()->entities.kind.info;
   const std::optional<PartitionMap> map = decoded(stored);
-  const ShardId root{store::root_of(shard.number)};
-  const std::uint32_t place = shard.number / store::kFamilyStride;
-  if (map && std::ranges::count(changed_places(*map, type.map(), root), place) == 0) return true;
-  if (!map || *map > type.map()) {
-    report(shard, stored);
-  } else {
-    shard.next_map = stored.version + 1;
-    shard.refusal = "the store lacks partition map " + std::to_string(type.map().version) +
-                    ", which this node stores once the leases of the older map have ended";
+  const ShardId root{store::root_of(family.front()->number)};
+  const auto changed = map ? changed_places(*map, type.map(), root) : std::vector<std::uint32_t>{};
+  for (DurableShard* const shard : family) {
+    const bool is_current = shard->number == type.store_number(shard->entities.id);
+    const std::uint32_t place = shard->number / store::kFamilyStride;
+    if (is_current && map && std::ranges::count(changed, place) == 0) continue;
+    unusable.push_back(shard);
+    if (!is_current) continue;  // this node's map has changed since the request
+    shard->contested = true;
+    if (!map || *map > type.map()) {
+      report(*shard, stored);
+      continue;
+    }
+    shard->next_map = stored.version + 1;
+    shard->refusal = "the store lacks partition map " + std::to_string(type.map().version) +
+                     ", which this node stores once the leases of the older map have ended";
   }
-  return false;
 }
 
 // If the store has another map of the same version, this one needs the next. The cluster then

@@ -2,7 +2,6 @@
 // node's map does, and stores the node's map where the store lacks it. See family_map.hpp.
 #pragma once
 
-#include <functional>
 #include <vector>
 
 #include "runtime/durable/durable_table.hpp"
@@ -14,10 +13,11 @@ class LeaseMaps {
  public:
   using Shards = std::vector<DurableShard*>;
 
-  LeaseMaps(DataContext& context, StoreLink& link) : context_(context), link_(link) {}
+  LeaseMaps(DataContext& context, StoreLink& link)
+      : context_(context), link_(link), shared_(link.store().describe().shared) {}
 
-  // `done` gets those of the shards that must give their new leases back, each with its `refusal`
-  // set. It runs at once if no type is split, and otherwise in a later pass.
+  // `done` gets those of the shards that must give their new leases back. It runs at once if there
+  // is nothing to read, and otherwise in a later pass.
   void check(std::uint32_t database, Shards granted, UniqueFunction<void(const Shards&)> done);
   // For a shard with `next_map`, once it has no lease. `done` learns whether the map is stored.
   void store_own(DurableShard& shard, UniqueFunction<void(bool)> done);
@@ -25,10 +25,11 @@ class LeaseMaps {
   void report(DurableShard& shard, const store::Partition& stored);
 
  private:
-  bool agrees(DurableShard& shard, const store::Partition& stored);
+  void compare(const Shards& family, const store::Partition& stored, Shards& unusable);
 
   DataContext& context_;
   StoreLink& link_;
+  const bool shared_;  // an embedded store loses no map, and has one node
 };
 
 }  // namespace shardbus::runtime

@@ -55,6 +55,7 @@ void Leases::want(DurableShard& shard) {
 
 void Leases::release(DurableShard& shard) {
   shard.wanted = false;
+  shard.next_map = 0;
   shard.refusal.clear();
   if (shard.serves()) give_back(shard);
 }
@@ -288,7 +289,7 @@ void Leases::acquire_from(std::uint32_t database, const Shards& asked) {
     }
     link_.observe_clock(database, sent, result->now_ms);
     Shards granted;
-    for (std::size_t i = 0; shared_ && i < asked.size(); ++i) {
+    for (std::size_t i = 0; i < asked.size(); ++i) {
       if (result->results.at(i).granted) granted.push_back(asked[i]);
     }
     maps_.check(
@@ -322,11 +323,9 @@ void Leases::on_acquired(const Shards& asked, const std::vector<store::Lease>& l
       continue;
     }
     on_grant(shard, leases[i], sent);
-    shard.contested = std::ranges::count(unusable, &shard) > 0;
-    if (!shard.contested) shard.refusal.clear();
     if (!shard.wanted) {
       release(shard);
-    } else if (shard.contested) {
+    } else if (std::ranges::count(unusable, &shard) > 0) {
       if (shard.next_map == 0) shard.asks_again_at = context_.now + StoreLink::kRetryDelay;
       give_back(shard);
     }

@@ -18,12 +18,6 @@ void add_outdated_leases(const PartitionMap& stored, FamilyChange& change) {
   }
 }
 
-void write_family_map(Store& store, Completions& completions, FamilyChange change,
-                      Store::Done<store::Outcome> done) {
-  store.repartition(std::move(change.next), std::move(change.leases),
-                    completions.into_pass(std::move(done)));
-}
-
 }  // namespace
 
 std::optional<PartitionMap> decoded(const store::Partition& stored) {
@@ -36,23 +30,23 @@ std::optional<PartitionMap> decoded(const store::Partition& stored) {
 void replace_family_map(const DataContext& context, Completions& completions, FamilyChange change,
                         Store::Done<store::Outcome> done) {
   Store& store = *context.config.store.custom;
+  auto* const maps = dynamic_cast<FamilyMapStore*>(&store);
   // An older member keeps a lease that the stored map contradicts, so waiting would never end.
-  if (context.has_member_before_0_4)
-    return write_family_map(store, completions, std::move(change), std::move(done));
-  store::Family family{change.next.type, change.next.layout, change.next.root};
-  auto on_read = [&store, &completions, change = std::move(change), done = std::move(done)](
-                     const Result<std::vector<store::Partition>>& stored) mutable {
-    if (stored) {
-      const std::optional<PartitionMap> map = decoded(stored->at(0));
-      if (!map) return done(store::Outcome::conflict);
-      add_outdated_leases(*map, change);
-      change.next.replaces = stored->at(0).version;
-    } else if (stored.error().code() != Errc::invalid_argument) {  // a store without that call
-      return done(stored.error());
-    }
-    write_family_map(store, completions, std::move(change), std::move(done));
+  if (maps == nullptr || context.has_member_before_0_4) {
+    return store.repartition(std::move(change.next), std::move(change.leases),
+                             completions.into_pass(std::move(done)));
+  }
+  Family family{change.next.type, change.next.layout, change.next.root};
+  auto on_read = [maps, &completions, change = std::move(change),
+                  done = std::move(done)](Result<std::vector<store::Partition>> stored) mutable {
+    if (!stored) return done(stored.error());
+    const std::optional<PartitionMap> map = decoded(stored->at(0));
+    if (!map) return done(store::Outcome::conflict);
+    add_outdated_leases(*map, change);
+    maps->replace_partition(std::move(stored->at(0)), std::move(change.next),
+                            std::move(change.leases), completions.into_pass(std::move(done)));
   };
-  store.family_partitions({std::move(family)}, completions.into_pass(std::move(on_read)));
+  maps->family_partitions({std::move(family)}, completions.into_pass(std::move(on_read)));
 }
 
 }  // namespace shardbus::runtime

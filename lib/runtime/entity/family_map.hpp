@@ -6,10 +6,10 @@
 #include <optional>
 #include <vector>
 
+#include "base/model/family_maps.hpp"
 #include "base/model/partition.hpp"
 #include "runtime/entity/completions.hpp"
 #include "runtime/shared/context.hpp"
-#include "shardbus/store.hpp"
 
 namespace shardbus::runtime {
 

@@ -17,17 +17,6 @@ constexpr Duration kReportDelayMax = std::chrono::seconds(1);
 constexpr const char* kShardsChanged = "the owner's shards have changed meanwhile; try again";
 constexpr const char* kNewerMap = "the store has a newer map; try again";
 
-// The two sides of a split brain may also have given the same shard different places.
-std::vector<ShardId> with_other_leases(const PartitionMap& before, const PartitionMap& after) {
-  std::vector<ShardId> shards = changed_shards(before, after);
-  for (const Cut& cut : before.cuts) {
-    const Cut* const now = find_cut(after, cut.shard);
-    if (std::ranges::count(shards, cut.shard) == 0 && now->place != cut.place)
-      shards.push_back(cut.shard);
-  }
-  return shards;
-}
-
 }  // namespace
 
 void PartitionOwner::on_command(Type& type, const PartitionCommand& command,
@@ -286,7 +275,7 @@ void PartitionOwner::adopt(Type& type, const PartitionMap& map) {
     refuse(type, "a newer map was found; try again");
   }
   // This owner has not made the change: the cluster started without its stored map, or was split.
-  for (const ShardId id : with_other_leases(type.info->map(), map)) {
+  for (const ShardId id : changed_leases(type.info->map(), map)) {
     if (id.value >= type.slots()) continue;
     const Shard& shard = type.shards[id.value];
     if (!shard.region.owns() || shard.region.stopping() || shard.entities == nullptr) continue;

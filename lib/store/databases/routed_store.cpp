@@ -104,26 +104,27 @@ void page_of_letters(const SharedRouting& routing, std::uint64_t after, std::uin
 // The change stands even if this fails. A cluster that lacks one change completes it later.
 void copy_to_first(const SharedRouting& routing, Partition map, Store::Done<Outcome> done) {
   map.root = kMapCopyRoot;
-  map.replaces.reset();
   routing->pools().at(0)->repartition(
       std::move(map), {},
       [then = std::move(done)](const Result<Outcome>&) mutable { then(Outcome::committed); });
 }
 
 // A shard's database can refuse it for a moment after its source has let it go.
-void store_partition(const SharedRouting& routing, const Partition& next,
-                     const std::vector<std::uint32_t>& shards, Store::Done<Outcome> done,
-                     int attempts) {
+void store_partition(const SharedRouting& routing, const std::optional<Partition>& old,
+                     const Partition& next, const std::vector<std::uint32_t>& shards,
+                     Store::Done<Outcome> done, int attempts = 8) {
   const auto send = [=](const HomeList& homes, Store::Done<Outcome> then) {
     const std::uint32_t home = homes.front();
-    routing->pools().at(home)->repartition(
-        next, shards, [=, then = std::move(then)](Result<Outcome> outcome) mutable {
-          if (outcome && *outcome == Outcome::committed && home != 0)
-            return copy_to_first(routing, next, std::move(then));
-          if (outcome || !is_moved_error(outcome.error()) || attempts == 1)
-            return then(std::move(outcome));
-          store_partition(routing, next, shards, std::move(then), attempts - 1);
-        });
+    auto on_written = [=, then = std::move(then)](Result<Outcome> outcome) mutable {
+      if (outcome && *outcome == Outcome::committed && home != 0)
+        return copy_to_first(routing, next, std::move(then));
+      if (outcome || !is_moved_error(outcome.error()) || attempts == 1)
+        return then(std::move(outcome));
+      store_partition(routing, old, next, shards, std::move(then), attempts - 1);
+    };
+    const std::shared_ptr<SessionStore> database = routing->pools().at(home);
+    old ? database->replace_partition(*old, next, shards, std::move(on_written))
+        : database->repartition(next, shards, std::move(on_written));
   };
   with_homes(routing, {{next.type, {}, next.root}}, std::move(done), send);
 }
@@ -133,6 +134,7 @@ class RoutedStore final : public Store,
                           public DatabaseSet,
                           public DeadLetterRemover,
                           public EntityScrubber,
+                          public FamilyMapStore,
                           public IndexStore,
                           public ServerWitness {
  public:
@@ -396,8 +398,11 @@ class RoutedStore final : public Store,
   }
 
   void repartition(Partition next, std::vector<std::uint32_t> shards, Done<Outcome> done) override {
-    constexpr int kAttempts = 8;
-    store_partition(routing_, next, shards, std::move(done), kAttempts);
+    store_partition(routing_, std::nullopt, next, shards, std::move(done));
+  }
+  void replace_partition(Partition old, Partition next, std::vector<std::uint32_t> shards,
+                         Done<Outcome> done) override {
+    store_partition(routing_, std::move(old), next, shards, std::move(done));
   }
 
   // A map is stored beside the shard that it changed, so the newest may be in any database.

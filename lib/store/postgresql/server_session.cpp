@@ -3,6 +3,7 @@
 #include "store/postgresql/commit_one.hpp"
 #include "store/postgresql/commit_request.hpp"
 #include "store/postgresql/journal.hpp"
+#include "store/postgresql/map_replacement.hpp"
 #include "store/postgresql/schema.hpp"
 #include "store/postgresql/scrub.hpp"
 #include "wire/big_endian.hpp"
@@ -99,16 +100,25 @@ class ServerSession final : public Session {
 
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {
     verify_database(*db_, options_, identity_);
-    if (next.replaces) {  // No failover can come between two statements of a session.
-      const Partition stored = family_partitions({{next.type, next.layout, next.root}}).front();
-      if (const auto outcome = settled_by(stored, next)) return *outcome;
-    }
     RowArray rows(row_types_, "shard");
     for (const std::uint32_t shard : shards) rows.add({shard});
     const Rows result = db_->call(
         "CALL shardbus.repartition($1, $2, $3, $4, $5, $6, $7, NULL)",
         {ensure_type(next.type), next.layout, next.root, next.version, next.map, rows.value()});
     return static_cast<Outcome>(result.i64(0));
+  }
+
+  Outcome replace_partition(const Partition& old, const Partition& next,
+                            const std::vector<std::uint32_t>& shards) override {
+    verify_database(*db_, options_, identity_);
+    const milliseconds wait = options_.timeout * 3 / 4;
+    db_->script(map_replacement_sql(ensure_type(next.type), old, next, shards, wait).c_str());
+    try {
+      const Partition stored = family_partitions({{next.type, next.layout, next.root}}).front();
+      return settled_by(stored, old, next).value_or(Outcome::stale);
+    } catch (const ResultError& error) {
+      fail(Errc::unknown_outcome, error.status().text());
+    }
   }
 
   Partition newest_partition(const std::string& name, const std::string& layout) override {

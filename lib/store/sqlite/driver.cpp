@@ -117,6 +117,16 @@ class FileSession final : public Session {
     return outcome;
   }
 
+  Outcome replace_partition(const Partition& old, const Partition& next,
+                            const std::vector<std::uint32_t>& shards) override {
+    Tables tables = writing();
+    const Partition stored = tables.partition(next.type, next.layout, next.root, 0);
+    if (const auto settled = settled_by(stored, old, next)) return *settled;
+    const Outcome outcome = tables.repartition(next, shards);
+    tables.commit();
+    return outcome;
+  }
+
   Partition newest_partition(const std::string& name, const std::string& layout) override {
     Tables tables = reading(reader_);
     Rows row = reader_.query(
