@@ -111,7 +111,7 @@ const Work* LastWorkers::find_unhosted_work() const {
   return nullptr;
 }
 
-// A worker that was sent away counts while it runs handlers, which may await such a shard.
+// A worker that was sent away counts while it runs handlers, which may await a stranded shard.
 std::vector<std::string> LastWorkers::served() const {
   if (!workers_.node_leaves() || entities_.deadlines.out_of_time()) return {};
   std::set<std::string> names;

@@ -58,8 +58,8 @@ void LeaseMaps::compare(const Shards& family, const store::Partition& stored, Sh
     if (is_current && map && std::ranges::count(changed, place) == 0) continue;
     unusable.push_back(shard);
     if (!is_current) continue;  // this node's map has changed since the request
-    shard->contested = true;
     if (!map || *map > type.map()) {
+      shard->contested = true;
       report(*shard, stored);
       continue;
     }
@@ -79,9 +79,10 @@ void LeaseMaps::store_own(DurableShard& shard, UniqueFunction<void(bool)> done) 
                         wire::encode_stored_map(own)};
   const std::string what = "type=" + type.name + " shard=" + std::to_string(next.root) +
                            " map=" + std::to_string(next.version);
-  auto on_stored = [this, what,
+  auto on_stored = [this, &shard, what,
                     done = std::move(done)](const Result<store::Outcome>& outcome) mutable {
     const bool stored = outcome && *outcome == store::Outcome::committed;
+    shard.contested = outcome && !stored;
     if (stored) context_.listener->log(LogLevel::warn, "partition.restored", what);
     done(stored);
   };

@@ -447,6 +447,14 @@ void ShardMoves::interrupt(EntityShard& shard, std::string_view why) {
   if (shard.local()) parts_.table.open_gate(shard);
 }
 
+void ShardMoves::discard_contents(EntityShard& shard, std::string_view why) {
+  const Raised queue_only(context_.in_user_code);
+  refuse_queued(shard, why);
+  interrupt(shard, why);
+  refuse_queued(shard, why);  // what had not started, and what destructors sent
+  leave_stores(shard);
+}
+
 void ShardMoves::drop_all(std::string_view why) {
   const Raised queue_only(context_.in_user_code);
   for (EntityShard* const shard : parts_.table.shards()) {

@@ -73,6 +73,8 @@ class ShardMoves {
   void host_lost(EntityShard& shard, Cell& cell, std::string_view why, LostHost host);
   // Discards the active entities of a durable shard, and fences their output. Queued messages stay.
   void interrupt(EntityShard& shard, std::string_view why);
+  // Likewise, but its queued messages fail and its lease is released. A drain goes on.
+  void discard_contents(EntityShard& shard, std::string_view why);
   // Ends an activation without waiting for its code. The rest of its shard goes on serving.
   void force(Work& work, StopReason reason);
   // Ends every shard at once.

@@ -275,18 +275,25 @@ void PartitionOwner::adopt(Type& type, const PartitionMap& map) {
     refuse(type, "a newer map was found; try again");
   }
   // This owner has not made the change: the cluster started without its stored map, or was split.
+  const std::vector<ShardId> changed = changed_shards(type.info->map(), map);
   for (const ShardId id : changed_leases(type.info->map(), map)) {
-    if (id.value >= type.slots()) continue;
-    const Shard& shard = type.shards[id.value];
-    if (!shard.region.owns() || shard.region.stopping() || shard.entities == nullptr) continue;
-    if (shard.entities->backend == nullptr) {
-      entities_.moves.leave_stores(*shard.entities);
+    if (id.value >= type.slots() || type.shards[id.value].entities == nullptr) continue;
+    const core::Region& region = type.shards[id.value].region;
+    EntityShard& shard = *type.shards[id.value].entities;
+    const bool durable = shard.kind.durable != nullptr;
+    if (!durable && std::ranges::count(changed, id) == 0) continue;
+    if (shard.backend == nullptr) {
+      if (durable) entities_.moves.leave_stores(shard);
       continue;
     }
+    const bool serves = region.owns() && !region.stopping();
+    // A drain may be called off, and the shard would then serve under the lease of the old map.
+    if (!serves && !(durable && shard.draining())) continue;
     context_.listener->log(LogLevel::warn, "partition.adopted",
                            "type=" + type.name + " shard=" + std::to_string(id.value) +
                                " map=" + std::to_string(map.version));
-    entities_.moves.drop(*shard.entities, true);
+    serves ? entities_.moves.drop(shard, true)
+           : entities_.moves.discard_contents(shard, "its ids have changed");
   }
   routes_.release(type, routes_.install(type, map));
   regions_.claim_stored_shards();

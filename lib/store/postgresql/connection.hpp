@@ -73,6 +73,8 @@ class Connection {
   // From now on, `query` and `call` fail with SB003 in any other run of the server (history.hpp).
   // The check is part of each statement, because a pooler hides reconnections.
   void require_run(std::uint64_t run);
+  // That check as an SQL expression whose value is 0, for a `script`.
+  [[nodiscard]] std::string run_check() const { return guard_.empty() ? "0" : guard_; }
   // Allows each wait to take this much longer than the timeout.
   void set_grace(milliseconds grace) { grace_ = grace; }
   [[nodiscard]] bool connected();

@@ -44,7 +44,8 @@ std::string declare_bytes(const char* name, std::string_view bytes) {
 }  // namespace
 
 std::string map_replacement_sql(std::int64_t type, const Partition& old, const Partition& next,
-                                const std::vector<std::uint32_t>& shards, milliseconds wait) {
+                                const std::vector<std::uint32_t>& shards,
+                                const std::string& wait_ms) {
   std::string list;
   for (const std::uint32_t shard : shards)
     list += (list.empty() ? "" : ",") + std::to_string(shard);
@@ -53,8 +54,8 @@ std::string map_replacement_sql(std::int64_t type, const Partition& old, const P
          declare_bytes("v_layout", next.layout) + declare_number("v_root", next.root) +
          declare_number("v_old", old.version) + declare_bytes("v_old_map", old.map) +
          declare_number("v_version", next.version) + declare_bytes("v_map", next.map) +
-         declare_number("v_wait_ms", static_cast<std::uint64_t>(wait.count())) +
-         "v_deadline bigint := shardbus.now_ms() + v_wait_ms;" + kReplaceMapBody;
+         "v_wait_ms bigint := " + wait_ms +
+         "; v_deadline bigint := shardbus.now_ms() + v_wait_ms;" + kReplaceMapBody;
 }
 
 }  // namespace shardbus::store::postgresql
