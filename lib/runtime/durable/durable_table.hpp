@@ -202,8 +202,8 @@ struct DurableShard {
   store::Owner holder;         // who had the lease at the last attempt
   std::string refusal;         // of that attempt
   bool contested = false;      // it met the lease, layout or partition map of another node
-  std::uint64_t next_map =
-      0;  // not 0: this node's map must be stored first, as at least that version
+  // Unless it is 0, this node's map must be stored first, under at least this version.
+  std::uint64_t next_map = 0;
   Records records;
   Record* last_found = nullptr;  // each turn needs its record several times
   // By entity, until its next turn. One for each open ask at most.
