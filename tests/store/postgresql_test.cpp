@@ -118,6 +118,51 @@ TEST_F(Postgresql, ARepartitionWaitsForACommitUnderAnExpiredLease) {
   EXPECT_EQ(b.state("x"), "v");
 }
 
+TEST_F(Postgresql, AReplacementWaitsForACommitAndThenComparesTheMap) {
+  sql("ALTER DATABASE postgres SET default_transaction_isolation = serializable");
+  Caller a{open_url(url)};
+  const Caller b{open_url(url), 2};
+  for (const std::uint32_t root : {5, 6}) {
+    const Fence fence = a.own(root);
+    stall_commits();
+    auto commit = a.start_write(fence, put(std::to_string(root), 1, "v"));
+    wait_until_blocked(1);
+    Psql{url}("UPDATE shardbus.leases SET expires_ms = 1 WHERE shard = " + std::to_string(root));
+    auto change = b.start_replacing({}, {"cart", "", root, 2, "map"}, {root});
+    wait_until_blocked(2);
+    EXPECT_EQ(b.own(root + 2).epoch, 1);
+    if (root == 6) {
+      EXPECT_EQ(a.repartition({"cart", "", root, 1, "meanwhile"}, {}), committed);
+    }
+    sql("ROLLBACK");
+    EXPECT_EQ(change.get(), root == 6 ? conflict : committed);
+    EXPECT_EQ(b.state(std::to_string(root)), "v");
+  }
+}
+
+TEST_F(Postgresql, AReplacementChecksTheRunOfTheServerInItsOwnTransaction) {
+  const Caller a{open_url(url)};
+  sql(R"(CREATE OR REPLACE FUNCTION shardbus.require_run(p_run bigint) RETURNS bigint
+         LANGUAGE plpgsql AS $$ BEGIN
+           IF current_query() LIKE '%repartition%' THEN RAISE USING ERRCODE = 'SB003'; END IF;
+           RETURN 0;
+         END $$)");
+  EXPECT_THAT(a.start_replacing({}, {"cart", "", 5, 1, "map"}).status().text(), HasSubstr("SB003"));
+  EXPECT_EQ(sql("SELECT count(*) FROM shardbus.partitions"), "0");
+}
+
+TEST_F(Postgresql, AReplacementNeedsNoRightToWriteRoutines) {
+  sql("DROP USER IF EXISTS plain; CREATE USER plain PASSWORD 'p';"
+      "CREATE SCHEMA shardbus AUTHORIZATION plain");
+  const Caller a{open_url(url_as("plain:p"))};
+  sql("REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC");
+  auto change = a.start_replacing({}, {"cart", "", 5, 1, "map"}, {5});
+  const Status status = change.status();
+  sql("GRANT USAGE ON LANGUAGE plpgsql TO PUBLIC");
+  ASSERT_TRUE(status.ok()) << status.message();
+  EXPECT_EQ(change.get(), committed);
+}
+
 TEST_F(Postgresql, ARepartitionRefusesACommitThatHasOnlyReadTheClock) {
   Caller a{open_url(url)};
   const Fence fence = a.own(5);

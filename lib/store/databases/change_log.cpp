@@ -49,7 +49,8 @@ void between_commits(Connection& db, const std::string& body) {
                           body + " END $$; COMMIT";
   for (int attempt = 1;; ++attempt) {
     try {
-      return db.script(sql.c_str());
+      db.script(sql.c_str());
+      return;
     } catch (const ResultError&) {
       if (!roll_back_if_locked(db) || attempt == kAttempts) throw;
     }

@@ -158,8 +158,10 @@ Rows Connection::call_with(const char* sql, std::span<const SqlValue> values) {
   return result;
 }
 
-void Connection::script(const char* sql) {
-  check(exchange(PQsendQuery(handle_.get(), sql), work_time(kPageBytes)).get());
+Rows Connection::script(const char* sql) {
+  ResultHandle result = exchange(PQsendQuery(handle_.get(), sql), work_time(kPageBytes));
+  check(result.get());
+  return Rows(std::move(result));
 }
 
 void Connection::stream(const std::string& sql, SqlValues values,

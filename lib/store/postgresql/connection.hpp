@@ -61,7 +61,8 @@ class Connection {
   // Calls a procedure, and moves to its result. $1 is how long it may wait for a lock.
   Rows call(const char* sql, SqlValues values) { return call_with(sql, values); }
   Rows call_with(const char* sql, std::span<const SqlValue> values);
-  void script(const char* sql);
+  // Gives the result of the last statement. Its values are text, so only `view` can read them.
+  Rows script(const char* sql);
   // Passes on each row as it arrives. `sql` may be any string. If `each` throws, the connection is
   // closed.
   void stream(const std::string& sql, SqlValues values,

@@ -3,59 +3,64 @@
 namespace shardbus::store::postgresql {
 namespace {
 
-// Like shardbus.repartition in partitions.sql.
-constexpr const char* kReplaceMapBody = R"(
-BEGIN
-  LOOP
-    CALL shardbus.begin_write(v_wait_ms);
-    PERFORM FROM shardbus.leases WHERE (type, shard) = (v_type, v_busy) FOR UPDATE;
-    PERFORM FROM shardbus.types WHERE type = v_type FOR UPDATE;
-    PERFORM shardbus.refuse_away(v_type, v_root);
-    SELECT * INTO v_stored FROM shardbus.partitions
-    WHERE (type, layout, root) = (v_type, v_layout, v_root);
-    EXIT WHEN (coalesce(v_stored.version, 0), coalesce(v_stored.map, '')) <> (v_old, v_old_map);
-    SELECT o_busy INTO v_busy FROM shardbus.try_repartition(
-      v_type, v_layout, v_root, v_version, v_map,
-      ARRAY(SELECT ROW(shard)::shardbus.shard FROM unnest(v_shards) shard), NULL);
-    EXIT WHEN v_busy IS NULL;
-    ROLLBACK;
-    v_wait_ms := v_deadline - shardbus.now_ms();
-    IF v_wait_ms <= 0 THEN
-      RAISE lock_not_available USING MESSAGE = 'the previous owner of a shard is still writing';
-    END IF;
-  END LOOP;
-END $$)";
-
-// A block has no parameters, so each value is written with digits alone.
-std::string declare_number(const char* name, std::uint64_t value) {
-  return std::string(name) + " bigint := " + std::to_string(value) + "; ";
+// A script has no parameters, so each value is written with digits alone.
+std::string number(std::uint64_t value) {
+  return std::to_string(value) + "::bigint";
 }
 
-std::string declare_bytes(const char* name, std::string_view bytes) {
+std::string bytes(std::string_view value) {
   constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text = std::string(name) + " bytea := decode('";
-  for (const char byte : bytes) {
+  std::string text = "decode('";
+  for (const char byte : value) {
     text += kDigits[static_cast<unsigned char>(byte) >> 4U];
     text += kDigits[static_cast<unsigned char>(byte) & 15U];
   }
-  return text + "', 'hex'); ";
+  return text + "', 'hex')";
+}
+
+std::string shard_array(const std::vector<std::uint32_t>& shards) {
+  std::string list;
+  for (const std::uint32_t shard : shards)
+    list += (list.empty() ? "ROW(" : ", ROW(") + number(shard) + ")";
+  return "ARRAY[" + list + "]::shardbus.shard[]";
+}
+
+// Its result is the shard of a commit to wait for, if there is one. The comparison is a statement
+// of its own, so that it sees what was committed while the lock was awaited.
+std::string attempt_sql(const std::string& type, const Partition& old, const Partition& next,
+                        const std::vector<std::uint32_t>& shards) {
+  const std::string family = type + ", " + bytes(next.layout) + ", " + number(next.root);
+  return "SELECT FROM shardbus.types WHERE type = " + type + " FOR UPDATE; " +
+         "SELECT shardbus.refuse_away(" + type + ", " + number(next.root) + "); " +
+         "SELECT (shardbus.try_repartition(" + family + ", " + number(next.version) + ", " +
+         bytes(next.map) + ", " + shard_array(shards) + ", NULL)).o_busy " +
+         "FROM (SELECT) one LEFT JOIN shardbus.partitions ON (type, layout, root) = (" + family +
+         ") WHERE (coalesce(version, 0), coalesce(map, '')) = (" + number(old.version) + ", " +
+         bytes(old.map) + ")";
 }
 
 }  // namespace
 
-std::string map_replacement_sql(std::int64_t type, const Partition& old, const Partition& next,
-                                const std::vector<std::uint32_t>& shards,
-                                const std::string& wait_ms) {
-  std::string list;
-  for (const std::uint32_t shard : shards)
-    list += (list.empty() ? "" : ",") + std::to_string(shard);
-  return "DO $$ DECLARE v_stored shardbus.partitions; v_busy bigint; v_shards bigint[] := '{" +
-         list + "}'; " + declare_number("v_type", static_cast<std::uint64_t>(type)) +
-         declare_bytes("v_layout", next.layout) + declare_number("v_root", next.root) +
-         declare_number("v_old", old.version) + declare_bytes("v_old_map", old.map) +
-         declare_number("v_version", next.version) + declare_bytes("v_map", next.map) +
-         "v_wait_ms bigint := " + wait_ms +
-         "; v_deadline bigint := shardbus.now_ms() + v_wait_ms;" + kReplaceMapBody;
+// Like the procedure shardbus.repartition. A node may have to use an older schema, and its role may
+// not write routines, so each attempt is plain SQL. It is one request, so a paused node holds no
+// lock.
+void replace_map(Connection& db, std::int64_t type, const Partition& old, const Partition& next,
+                 const std::vector<std::uint32_t>& shards, milliseconds wait) {
+  using Clock = std::chrono::steady_clock;
+  const Clock::time_point deadline = Clock::now() + wait;
+  const std::string type_sql = number(static_cast<std::uint64_t>(type));
+  const std::string attempt = attempt_sql(type_sql, old, next, shards);
+  std::string wait_for_commit;
+  do {
+    std::string sql = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; CALL shardbus.begin_write(" +
+                      db.run_check() + " + " + std::to_string(wait.count()) + "); ";
+    Rows busy = db.script(sql.append(wait_for_commit).append(attempt).c_str());
+    if (!busy.next() || busy.is_null(0)) return;
+    wait_for_commit = "SELECT FROM shardbus.leases WHERE (type, shard) = (" + type_sql + ", " +
+                      number(std::stoull(busy.bytes(0))) + ") FOR UPDATE; ";
+    wait = std::chrono::ceil<milliseconds>(deadline - Clock::now());
+  } while (wait > milliseconds::zero());
+  fail(Errc::store_unavailable, "the previous owner of a shard is still writing");
 }
 
 }  // namespace shardbus::store::postgresql

@@ -2,14 +2,13 @@
 #pragma once
 
 #include "shardbus/store.hpp"
+#include "store/postgresql/connection.hpp"
 
 namespace shardbus::store::postgresql {
 
-// An anonymous block, so that it also runs on the older schemas that a node may have to use. It
-// gives no result, and changes nothing if the map differs or a lease of `shards` is valid.
-// `wait_ms` is an SQL expression for how long it may wait for a lock.
-std::string map_replacement_sql(std::int64_t type, const Partition& old, const Partition& next,
-                                const std::vector<std::uint32_t>& shards,
-                                const std::string& wait_ms);
+// Changes nothing if the map is not `old`, or if a lease of `shards` is valid. Throws if a commit
+// under an expired lease is still writing after `wait`.
+void replace_map(Connection& db, std::int64_t type, const Partition& old, const Partition& next,
+                 const std::vector<std::uint32_t>& shards, milliseconds wait);
 
 }  // namespace shardbus::store::postgresql

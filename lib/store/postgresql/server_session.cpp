@@ -111,9 +111,7 @@ class ServerSession final : public Session {
   Outcome replace_partition(const Partition& old, const Partition& next,
                             const std::vector<std::uint32_t>& shards) override {
     verify_database(*db_, options_, identity_);
-    const std::string wait =
-        db_->run_check() + " + " + std::to_string(options_.timeout.count() * 3 / 4);
-    db_->script(map_replacement_sql(ensure_type(next.type), old, next, shards, wait).c_str());
+    replace_map(*db_, ensure_type(next.type), old, next, shards, options_.timeout * 3 / 4);
     try {
       const Partition stored = family_partitions({{next.type, next.layout, next.root}}).front();
       return settled_by(stored, old, next).value_or(Outcome::stale);
