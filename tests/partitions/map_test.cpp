@@ -60,6 +60,16 @@ TEST(PartitionMapTest, FamiliesAreComparedByPlace) {
   EXPECT_EQ(changed_places(one.map, other.map, ShardId{1}), (Places{1, 2}));
 }
 
+TEST(PartitionMapTest, AShardWithTheSameIdsInAnotherPlaceNeedsAnotherLease) {
+  TypeMap one{"cart", 2};
+  const ShardId half = change(one, OrderKind::split, 1)->to;
+  PartitionMap other = one.map;
+  EXPECT_TRUE(changed_leases(one.map, other).empty());
+  ++other.cuts.at(0).place;
+  EXPECT_TRUE(changed_shards(one.map, other).empty());
+  EXPECT_EQ(changed_leases(one.map, other), std::vector{half});
+}
+
 TEST(PartitionMapTest, EveryChangeMovesIdsBetweenItsTwoShardsOnly) {
   const std::vector<std::string> all = ids(400);
   const std::array kinds{OrderKind::split, OrderKind::merge, OrderKind::isolate,

@@ -15,8 +15,11 @@ const store::Owner kStranger{77, "stranger", 1};
 
 class LostMap : public testing::TestWithParam<std::uint64_t> {
  protected:
-  static WorldConfig config() {
+  WorldConfig config() {
     WorldConfig config;
+    config.trace = [this](const std::string& line) {
+      restorations_ += line.find("partition.restored type=cart") == std::string::npos ? 0 : 1;
+    };
     config.seed = GetParam();
     config.machines = 3;
     config.durable = true;
@@ -53,6 +56,7 @@ class LostMap : public testing::TestWithParam<std::uint64_t> {
   }
 
   static constexpr const char* kLayout = "2 shards";
+  int restorations_ = 0;  // in the logs
   std::optional<Bank> bank_;
   World world_{config()};
 };
@@ -63,7 +67,9 @@ TEST_P(LostMap, ASplitIsStoredAgain) {
   ASSERT_EQ(stored_version(), 1U);
   promote();
   ASSERT_EQ(stored_version(), 0U);
+  ASSERT_EQ(restorations_, 0);
   run(20'000);
+  EXPECT_GE(restorations_, 1);
   EXPECT_EQ(ask_as_stranger(0, 0).partition.version, 1U);
   EXPECT_EQ(leases(), kShards + 1);
 }
