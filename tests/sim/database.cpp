@@ -75,6 +75,12 @@ class Database::Audited final : public store::MemoryDatabase {
     return outcomes;
   }
 
+  std::vector<std::optional<store::Operation>> find_operations(
+      const std::vector<store::OperationKey>& keys) override {
+    owner_.ledger_.count("operation_lookups");
+    return MemoryDatabase::find_operations(keys);
+  }
+
   std::vector<BacklogRow> backlog(const BacklogQuery& query) override {
     if (query.every_entity && owner_.config_.breaks.sweep_skipped) return {};
     return MemoryDatabase::backlog(query);

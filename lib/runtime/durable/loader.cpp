@@ -25,6 +25,19 @@ store::EntityKey key_of(const Record& record) {
   return {std::move(fence.type), record.id, fence.shard};
 }
 
+// The ids that decide whether the message runs, each with what is known about it.
+auto operations_of(StoredHistory& history, const Letter& letter) {
+  const auto with_state = [&index = history.index()](std::string_view id, bool unhashed = false) {
+    if (id.empty()) return std::pair(id, OperationIndex::State::absent);
+    return std::pair(id, unhashed ? index.state_of_repeat(id) : index.find(id).state);
+  };
+  const wire::Headers headers = wire::parse_headers(letter.message().headers);
+  const std::string_view id = headers.operation.value_or("");
+  return std::array{
+      with_state(id, (headers.repeat || headers.keep_ms == 0) && wire::is_slot_id(id)),
+      with_state(history.predecessor(headers)), with_state(headers.redeliver.value_or(""))};
+}
+
 }  // namespace
 
 bool Loader::prepare(Record& record, Work& work, const Letter* letter) {
@@ -76,36 +89,40 @@ std::shared_ptr<Record> Loader::answered(std::uint32_t database, const Request& 
   return nullptr;
 }
 
-// One lookup also covers the messages behind this one.
 bool Loader::knows_operations(Record& record, const Letter& letter) {
+  using State = OperationIndex::State;
+  StoredHistory& history = parts_.table.history(record);
+  const auto own = operations_of(history, letter);
+  const State least = std::min({own[0].second, own[1].second, own[2].second});
+  if (least != State::unknown) return least != State::looking;
+  history.index().drop_cache();
+  look_up_from(record, &letter);
+  readers_[record.shard.database].receiving.push_back(record.weak_from_this());
+  return false;
+}
+
+// One lookup also covers the messages behind this one.
+void Loader::look_up_from(Record& record, const Letter* letter) {
   using State = OperationIndex::State;
   constexpr int kAhead = 1024;
   StoredHistory& history = parts_.table.history(record);
   OperationIndex& index = history.index();
-  const auto ids_of = [&](const Letter& one) {
-    const auto with_state = [&index](std::string_view id, bool unhashed = false) {
-      if (id.empty()) return std::pair(id, State::absent);
-      return std::pair(id, unhashed ? index.state_of_repeat(id) : index.find(id).state);
-    };
-    const wire::Headers headers = wire::parse_headers(one.message().headers);
-    const std::string_view id = headers.operation.value_or("");
-    return std::array{
-        with_state(id, (headers.repeat || headers.keep_ms == 0) && wire::is_slot_id(id)),
-        with_state(history.predecessor(headers)), with_state(headers.redeliver.value_or(""))};
-  };
-  const auto own = ids_of(letter);
-  const State least = std::min({own[0].second, own[1].second, own[2].second});
-  if (least != State::unknown) return least != State::looking;
-  index.drop_cache();
-  const Letter* next = &letter;
-  for (int i = 0; i < kAhead && next != nullptr; ++i, next = next->next) {
-    for (const auto& [id, state] : ids_of(*next)) {
+  for (int i = 0; i < kAhead && letter != nullptr; ++i, letter = letter->next) {
+    for (const auto& [id, state] : operations_of(history, *letter)) {
       if (state != State::unknown || index.find(id).state == State::looking) continue;
       index.set(id, {State::looking});
       add(record, {record.weak_from_this(), std::string(id)});
     }
   }
-  return false;
+}
+
+// The first message of a burst finds its mailbox empty. The rest would need a second round trip.
+void Loader::look_up_later_arrivals(Reader& reader) {
+  for (const std::weak_ptr<Record>& weak : std::exchange(reader.receiving, {})) {
+    const std::shared_ptr<Record> record = weak.lock();
+    const Work* const work = record == nullptr ? nullptr : record->work();
+    if (work != nullptr && work->mailbox.size() > 1) look_up_from(*record, work->mailbox.front());
+  }
 }
 
 std::vector<Loader::Request> Loader::take(std::uint32_t database, Queue& queue, std::size_t most) {
@@ -191,6 +208,7 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
 
 void Loader::send_lookups(std::uint32_t database) {
   constexpr std::size_t kPerCall = 1024;
+  look_up_later_arrivals(readers_[database]);
   std::vector<Request> sent = take(database, readers_[database].lookups, kPerCall);
   if (sent.empty()) return;
   std::vector<store::OperationKey> keys;

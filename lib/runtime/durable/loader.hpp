@@ -49,6 +49,8 @@ class Loader {
 
   struct Reader {
     Queue loads, lookups;
+    std::vector<std::weak_ptr<Record>>
+        receiving;  // each has added to `lookups` since its last call
   };
 
   void add(const Record& record, Request request);
@@ -57,6 +59,8 @@ class Loader {
   // Null unless the database's answer is of use. Asks the shard's new database if it has moved.
   std::shared_ptr<Record> answered(std::uint32_t database, const Request& request);
   bool knows_operations(Record& record, const Letter& letter);
+  void look_up_from(Record& record, const Letter* letter);
+  void look_up_later_arrivals(Reader& reader);
   void send_loads(std::uint32_t database);
   void on_loaded(Record& record, store::StoredEntity stored);
   void send_lookups(std::uint32_t database);
