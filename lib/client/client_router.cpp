@@ -126,6 +126,19 @@ Errc ClientRouter::forward(Shard& shard, wire::Message& message, std::uint64_t s
   return Errc::ok;
 }
 
+// The message with the time that it has left. Nothing for an ask that has ended, or is about to.
+std::optional<wire::Message> ClientRouter::resume(const Held& held) {
+  std::string_view rest = held.envelope;
+  wire::Envelope envelope;
+  if (wire::next_envelope(rest, envelope) != Errc::ok) return std::nullopt;
+  if (held.slot == 0) return envelope.message;
+  if (outcomes_.asks().find(held.slot) == nullptr || held.deadline <= now_) return std::nullopt;
+  envelope.message.time_left_ms =
+      static_cast<std::uint32_t>(std::chrono::ceil<milliseconds>(held.deadline - now_).count());
+  outcomes_.wait_for_node(held.slot);
+  return envelope.message;
+}
+
 void ClientRouter::release(Type& type, std::uint32_t index) {
   Shard& shard = type.shards[index];
   while (!shard.held.empty()) {
@@ -139,14 +152,11 @@ void ClientRouter::release(Type& type, std::uint32_t index) {
     const Held held = std::move(shard.held.front());
     shard.held.pop_front();
     --held_total_;
-    if (held.slot != 0 && outcomes_.asks().find(held.slot) == nullptr) continue;  // ended meanwhile
-    std::string_view rest = held.envelope;
-    wire::Envelope envelope;
-    if (wire::next_envelope(rest, envelope) != Errc::ok) continue;
-    outcomes_.wait_for_node(held.slot);
+    std::optional<wire::Message> message = resume(held);
+    if (!message) continue;
     const Errc outcome = accept([&] {
-      return entry == kNoNode ? forward(shard, envelope.message, held.slot)
-                              : send_through(entry, envelope.message, held.slot);
+      return entry == kNoNode ? forward(shard, *message, held.slot)
+                              : send_through(entry, *message, held.slot);
     });
     if (outcome != Errc::ok) outcomes_.refuse(held.slot, outcome, type.name);
   }
@@ -156,13 +166,10 @@ void ClientRouter::send_lobby() {
   HeldMessages waiting = std::exchange(lobby_, {});
   held_total_ -= waiting.size();
   for (const Held& held : waiting) {
-    if (held.slot != 0 && outcomes_.asks().find(held.slot) == nullptr) continue;
-    std::string_view rest = held.envelope;
-    wire::Envelope envelope;
-    if (wire::next_envelope(rest, envelope) != Errc::ok) continue;
-    outcomes_.wait_for_node(held.slot);
-    const Errc outcome = accept([&] { return submit(envelope.message, held.slot, held.deadline); });
-    if (outcome != Errc::ok) outcomes_.refuse(held.slot, outcome, envelope.message.type);
+    std::optional<wire::Message> message = resume(held);
+    if (!message) continue;
+    const Errc outcome = accept([&] { return submit(*message, held.slot, held.deadline); });
+    if (outcome != Errc::ok) outcomes_.refuse(held.slot, outcome, message->type);
   }
 }
 

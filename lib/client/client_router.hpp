@@ -91,6 +91,7 @@ class ClientRouter {
   NodeKey entry_node(SplitRoute& split, std::string_view id);
   Errc send_through(NodeKey node, wire::Message& message, std::uint64_t slot);
   Errc hold(HeldMessages& queue, const wire::Message& message, std::uint64_t slot, Time deadline);
+  std::optional<wire::Message> resume(const Held& held);
   void expire(HeldMessages& queue);
   [[nodiscard]] bool holds(std::uint64_t up_to) const;
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/model/keys.hpp"
+#include "wire/time_left.hpp"
 
 namespace shardbus::client {
 namespace {
@@ -99,7 +100,7 @@ Errc ClientSessions::commit(Session& session, std::size_t before, wire::Kind kin
     outcome = Errc::overloaded;
   } else {
     session.waiting.push_back(
-        {session.batch.substr(before), kind, ByteLease(session.waiting_bytes, bytes)});
+        {session.batch.substr(before), kind, ByteLease(session.waiting_bytes, bytes), now_});
   }
   session.batch.resize(before);
   return outcome;
@@ -120,7 +121,10 @@ bool ClientSessions::confirm(const Position& position) {
   bool all = true;
   for (const auto& [peer, messages] : position) {
     Session* const session = find(peer);
-    if (session == nullptr || session->receipts.confirmed().messages >= messages) continue;
+    if (session == nullptr) continue;
+    // Some may have been taken back since.
+    const std::uint64_t wanted = std::min(messages, session->receipts.accepted().messages);
+    if (session->receipts.confirmed().messages >= wanted) continue;
     all = false;
     if (session->receipts.ping_helps()) ping(*session);
   }
@@ -209,11 +213,15 @@ void ClientSessions::pump(Session& session) {
     session.withdrawn.clear();
   }
   while (!session.waiting.empty()) {
-    const Waiting& next = session.waiting.front();
+    Waiting& next = session.waiting.front();
     if (wire::is_counted(next.kind) && !session.credit.covers(next.envelope.size())) return;
-    const std::size_t before = session.batch.size();
-    session.batch.append(next.envelope);
-    take(session, before, next.kind);
+    if (wire::deduct_wait(next.envelope, now_ - next.queued)) {
+      const std::size_t before = session.batch.size();
+      session.batch.append(next.envelope);
+      take(session, before, next.kind);
+    } else {
+      session.receipts.on_sent(false);  // it keeps its number, which a flush may be waiting for
+    }
     session.waiting.pop_front();
     hurry();
   }

@@ -177,6 +177,7 @@ class ClientSessions {
     std::string envelope;
     wire::Kind kind = wire::Kind::tell;
     ByteLease room{};
+    Time queued{};
   };
   struct Session : core::OutboundSession {
     std::uint64_t peer = 0;

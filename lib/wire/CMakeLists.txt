@@ -6,4 +6,4 @@ shardbus_module(wire STANDARD 23
   diagnosis.cpp durable_codec.cpp headers.cpp lifecycle_codec.cpp text.cpp transfer_codec.cpp
   busy_codec.cpp partition_codec.cpp pressure_codec.cpp trace_context.cpp value_hash.cpp
   calls_codec.cpp enqueue_codec.cpp error_codec.cpp patch.cpp worker_codec.cpp
-  heartbeat_codec.cpp events_codec.cpp work_probe_codec.cpp)
+  heartbeat_codec.cpp events_codec.cpp time_left.cpp work_probe_codec.cpp)

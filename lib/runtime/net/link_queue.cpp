@@ -1,6 +1,7 @@
 #include "runtime/net/link_queue.hpp"
 
 #include "wire/codec.hpp"
+#include "wire/time_left.hpp"
 
 namespace shardbus::runtime {
 
@@ -23,7 +24,7 @@ bool LinkQueue::push(std::string_view envelope, Sort sort) {
   const QueueSize limit = limit_of(sort);
   const bool full = total.messages >= limit.messages || total.bytes + envelope.size() > limit.bytes;
   if (full && !of_handoff(sort)) return false;
-  items_.push_back({std::string(envelope), sort});
+  items_.push_back({std::string(envelope), sort, context_.now});
   total.messages += sort == Sort::reply ? 0 : 1;
   total.bytes += envelope.size();
   return true;
@@ -35,9 +36,12 @@ void LinkQueue::took_out(const Item& item) {
   total.bytes -= item.envelope.size();
 }
 
-void LinkQueue::pop() {
-  took_out(items_.front());
+std::optional<LinkQueue::Item> LinkQueue::pop() {
+  Item item = std::move(items_.front());
   items_.pop_front();
+  took_out(item);
+  if (!wire::deduct_wait(item.envelope, context_.now - item.queued)) return std::nullopt;
+  return item;
 }
 
 std::vector<std::string> LinkQueue::take_messages() {

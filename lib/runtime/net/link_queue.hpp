@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,7 @@ class LinkQueue {
   struct Item {
     std::string envelope;
     Sort sort = Sort::message;
+    Time queued{};
   };
   struct Totals {
     QueueSize bounded, accepted, streams;  // replies count only with their bytes
@@ -36,7 +38,8 @@ class LinkQueue {
 
   // False: it is full for that sort.
   bool push(std::string_view envelope, Sort sort);
-  void pop();
+  // Takes out the oldest, with its wait deducted. Nothing if that was an ask whose time is up.
+  std::optional<Item> pop();
   // Whatever `send` pushes goes ahead of what waits now.
   template <class Send>
   void overtake(Send send) {

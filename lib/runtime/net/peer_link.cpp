@@ -58,10 +58,11 @@ void PeerLink::pump() {
   while (!queue_.items().empty() && ready()) {
     const LinkQueue::Item& next = queue_.items().front();
     if (LinkQueue::counted(next.sort) && !credit.covers(next.envelope.size())) return;
+    const std::optional<LinkQueue::Item> item = queue_.pop();
+    if (!item) continue;  // its asker's timer ends it
     const std::size_t before = start();
-    batch.append(next.envelope);
-    take(before, next.sort);
-    queue_.pop();
+    batch.append(item->envelope);
+    take(before, item->sort);
   }
 }
 

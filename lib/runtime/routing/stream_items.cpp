@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "wire/time_left.hpp"
+
 namespace shardbus::runtime {
 namespace {
 
@@ -14,8 +16,8 @@ std::optional<StreamInput> read_message(const wire::Envelope& envelope, Time now
   if (wire::next_envelope(rest, inner) != Errc::ok) return std::nullopt;
   if (inner.kind != wire::Kind::tell && inner.kind != wire::Kind::ask) return std::nullopt;
   const wire::Message& message = inner.message;
-  const Time deadline =
-      message.time_left_ms == 0 ? kNever : now + milliseconds(message.time_left_ms);
+  Time deadline = message.time_left_ms == 0 ? kNever : now + milliseconds(message.time_left_ms);
+  if (message.time_left_ms == wire::kLeastTimeLeftMs) deadline = now;  // it expired on the way
   return StreamInput{in.shard, 0, in.generation, in.index,
                      core::Parked{in.sender, message.generation, std::string(inner.raw), deadline,
                                   message.correlation.node, message.correlation.slot, in.passed}};
@@ -59,7 +61,8 @@ std::string with_time_left(const core::Parked& parked, Time now) {
   if (parked.deadline == kNever) return parked.envelope;
   wire::Envelope envelope = wire::own_envelope(parked.envelope);
   const auto left = std::chrono::duration_cast<milliseconds>(parked.deadline - now).count();
-  envelope.message.time_left_ms = static_cast<std::uint32_t>(std::max<std::int64_t>(left, 1));
+  envelope.message.time_left_ms =
+      static_cast<std::uint32_t>(std::max<std::int64_t>(left, wire::kLeastTimeLeftMs));
   std::string patched;
   wire::encode(patched, envelope.message);
   return patched;

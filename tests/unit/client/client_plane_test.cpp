@@ -160,6 +160,29 @@ class ClientPlaneTest : public testing::TestWithParam<bool> {
     return words;
   }
 
+  // The time_left_ms of each ask that was sent there since the last look.
+  std::vector<std::uint32_t> times_left(const std::string& address) {
+    std::vector<std::uint32_t> times;
+    for (const std::string& frame : std::exchange(port_.sent[port_.peers.at(address)], {})) {
+      std::string_view rest = frame;
+      wire::Envelope envelope;
+      while (!rest.empty() && wire::next_envelope(rest, envelope) == Errc::ok) {
+        if (envelope.kind == wire::Kind::ask) times.push_back(envelope.message.time_left_ms);
+      }
+    }
+    return times;
+  }
+  bool flushed(ClientPlane::FlushPoint& point) {
+    bool done = false;
+    pass([&] { done = plane_.flushed(point); });
+    return done;
+  }
+  void pong(const std::string& address) {
+    std::string frame;
+    wire::encode_empty(frame, wire::Kind::pong);
+    pass([&] { plane_.sessions().on_frame(port_.peers.at(address), frame); });
+  }
+
   bool smart_;
   bool maps_ = false;  // of nodes that are greeted from now on
   FakePort port_;
@@ -689,21 +712,81 @@ TEST_F(SmartClient, WhatWaitedForALeavingNodeGoesOnAlsoIfItsShardHasNoOwner) {
 TEST_P(ClientPlaneTest, AFlushWaitsOnlyForEarlierMessages) {
   EXPECT_EQ(tell("early"), Errc::ok);
   ClientPlane::FlushPoint point;
-  const auto flushed = [&] {
-    bool done = false;
-    pass([&] { done = plane_.flushed(point); });
-    return done;
-  };
-  EXPECT_FALSE(flushed());
+  EXPECT_FALSE(flushed(point));
   greet("a", a_, 1);
   table(a_.key, 1);
-  EXPECT_FALSE(flushed());
+  EXPECT_FALSE(flushed(point));
   EXPECT_EQ(tell("late, and without credit"), Errc::ok);
-  std::string pong;
-  wire::encode_empty(pong, wire::Kind::pong);
-  pass([&] { plane_.sessions().on_frame(port_.peers.at("a"), pong); });
-  EXPECT_TRUE(flushed());
+  pong("a");
+  EXPECT_TRUE(flushed(point));
   EXPECT_EQ(plane_.pending_tells(), 1U);
+}
+
+TEST_P(ClientPlaneTest, AFlushDoesNotWaitForAnAskThatWasCancelledUnsent) {
+  greet("a", a_, 1);
+  if (smart_) table(a_.key, 1);
+  EXPECT_EQ(tell("sent"), Errc::ok);
+  std::uint64_t slot = 0;
+  pass([&] { slot = plane_.ask({"cart", "x", "waits", {}}, 60s, [](const ReplyView&) {}); });
+  ClientPlane::FlushPoint point;
+  EXPECT_FALSE(flushed(point));
+  pass([&] { plane_.cancel(slot, "cart", "x"); });
+  advance(10ms);
+  pong("a");
+  EXPECT_TRUE(flushed(point));
+}
+
+TEST_P(ClientPlaneTest, TheWaitForCreditCountsAgainstAnAsksTime) {
+  greet("a", a_, 1);
+  if (smart_) table(a_.key, 1);
+  ask("sent", 5s);
+  const Outcome& late = ask("expires", 2s);
+  ask("short", 3100ms);
+  ask("long", 100s);
+  ClientPlane::FlushPoint point;
+  EXPECT_FALSE(flushed(point));
+  advance(3s);
+  receive("a", wire::Credit{10, 1U << 30});
+  EXPECT_THAT(times_left("a"), ElementsAre(5000, 100, 97'000));
+  EXPECT_EQ(late.times, 1);
+  pong("a");
+  EXPECT_FALSE(flushed(point));
+  pong("a");
+  EXPECT_TRUE(flushed(point));
+}
+
+TEST_P(ClientPlaneTest, TheWaitForASessionCountsAgainstAnAsksTime) {
+  ask("waits", 10s);
+  advance(3s);
+  greet("a", a_);
+  if (smart_) table(a_.key, 1);
+  EXPECT_THAT(times_left("a"), ElementsAre(7000));
+}
+
+TEST_P(ClientPlaneTest, AnAskThatChangesQueuesLosesEachWaitOnce) {
+  greet("a", a_, 1);
+  if (smart_) table(a_.key, 1);
+  ask("sent");
+  ask("waits", 10s);
+  advance(1s);
+  pass([&] { plane_.sessions().on_disconnected(port_.peers.at("a")); });
+  advance(2s);
+  greet("a", a_, 0);
+  advance(3s);
+  receive("a", wire::Credit{10, 1U << 30});
+  EXPECT_THAT(times_left("a"), ElementsAre(4000));
+}
+
+TEST_F(SmartClient, TheWaitBehindAFenceCountsAgainstAnAsksTime) {
+  greet("a", a_);
+  greet("b", b_);
+  table(a_.key, 1);
+  ask("before the move");
+  table(b_.key, 2);
+  ask("waits", 10s);
+  advance(500ms);
+  pass([&] { plane_.sessions().on_disconnected(port_.peers.at("a")); });
+  EXPECT_THAT(times_left("b"), ElementsAre(9500));
 }
 
 TEST_P(ClientPlaneTest, ACallbackThatThrowsIsLoggedAndHarmless) {

@@ -1,5 +1,7 @@
 // Links: who gets one, when they break or are given up, and what becomes of what they had.
 #include "plane_fixture.hpp"
+#include "runtime/routing/stream_items.hpp"
+#include "wire/outgoing.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -154,6 +156,55 @@ TEST_F(LinksTest, ABrokenLinkEndsNothingThatStillWaits) {
   exchange();
   EXPECT_EQ(outcome.times, 1);
   EXPECT_EQ(outcome.error, Errc::ok);
+}
+
+TEST_F(LinksTest, TheWaitForALinkCountsAgainstAnAsksTime) {
+  connect();
+  b_owns();
+  pass(a_, [&] { a_.plane->links().on_disconnected(key_of(2)); });
+  Outcome late, in_time;
+  ask_a(late, "say", 1s);
+  ask_a(in_time, "say", 100s);
+  pass(a_, [&] { ASSERT_EQ(a_.plane->tell({"echo", "id", "say", "x"}), Errc::ok); });
+  later(2s);
+  pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
+  EXPECT_EQ(late.error, Errc::timeout);
+  move(a_, b_);
+  move(b_, a_);
+  std::vector<std::string> frames;
+  for (const auto& [node, frame] : a_.wire.link) frames.push_back(frame);
+  const Envelopes sent(std::move(frames));
+  ASSERT_EQ(sent.of(wire::Kind::ask).size(), 1U);
+  EXPECT_EQ(sent.of(wire::Kind::ask)[0].message.time_left_ms, 98'000U);
+  exchange();
+  EXPECT_EQ(in_time.payload, "hello");
+  EXPECT_EQ(b_.plane->inspect().status().counters["delivered"], 2U);
+}
+
+// A handoff or a former owner passes asks on as stream items, which cannot be left out.
+TEST_F(LinksTest, AnAskThatExpiresInAStreamItemArrivesWithoutTime) {
+  const auto send = [&](std::uint32_t time_left_ms) {
+    std::string ask;
+    wire::encode(ask,
+                 wire::message_of({"echo", "id", "say", "x"}, wire::Kind::ask, 0, time_left_ms));
+    a_.plane->links().send_stream(key_of(2), [&](std::string& out) {
+      wire::encode(out, wire::StreamMessage{{"echo", ShardId{1}}, {}, 0, 0, ask});
+    });
+  };
+  pass(a_, [&] { send(1000); });
+  pass(a_, [&] { send(5000); });
+  later(2s);
+  pass(a_, [&] { a_.plane->links().on_connected(key_of(2)); });
+  move(a_, b_);
+  move(b_, a_);
+  std::vector<std::string> frames;
+  for (const auto& [node, frame] : a_.wire.link) frames.push_back(frame);
+  const Envelopes sent(std::move(frames));
+  std::vector<Duration> left;
+  for (const wire::Envelope& item : sent.of(wire::Kind::stream_message))
+    left.push_back(std::get<core::Parked>(read_stream_item(item, now_).value().item).deadline -
+                   now_);
+  EXPECT_EQ(left, (std::vector<Duration>{0s, 3s}));
 }
 
 // What never left for a node that is gone goes to the next owner, in its order and ahead of what
