@@ -24,7 +24,7 @@ bool LinkQueue::push(std::string_view envelope, Sort sort) {
   const QueueSize limit = limit_of(sort);
   const bool full = total.messages >= limit.messages || total.bytes + envelope.size() > limit.bytes;
   if (full && !of_handoff(sort)) return false;
-  items_.push_back({std::string(envelope), sort, context_.now});
+  items_.push_back({std::string(envelope), sort, context_.recent()});
   total.messages += sort == Sort::reply ? 0 : 1;
   total.bytes += envelope.size();
   return true;

@@ -181,6 +181,23 @@ TEST_F(LinksTest, TheWaitForALinkCountsAgainstAnAsksTime) {
   EXPECT_EQ(b_.plane->inspect().status().counters["delivered"], 2U);
 }
 
+TEST_F(PlaneTest, AnInlineHandlersEarlierWorkIsNoWaitForALink) {
+  std::atomic<Time> pulse{now_};
+  DataConfig config;
+  config.pulse = &pulse;
+  DataContext context(config);
+  LinkQueue queue(context);
+  std::string ask;
+  wire::encode(ask, wire::message_of({"echo", "id", "say", "x"}, wire::Kind::ask, 0, 1000));
+  context.now = now_;
+  pulse = now_ + 2s;
+  ASSERT_TRUE(queue.push(ask, LinkQueue::Sort::message));
+  context.now = now_ + 2100ms;
+  const std::optional<LinkQueue::Item> item = queue.pop();
+  ASSERT_TRUE(item);
+  EXPECT_EQ(wire::own_envelope(item->envelope).message.time_left_ms, 900U);
+}
+
 // A handoff or a former owner passes asks on as stream items, which cannot be left out.
 TEST_F(LinksTest, AnAskThatExpiresInAStreamItemArrivesWithoutTime) {
   const auto send = [&](std::uint32_t time_left_ms) {
