@@ -180,6 +180,8 @@ void ClientCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallbac
     return;
   }
   if (reactor_.try_run([&] { plane_.ask(message, timeout, std::move(done)); })) return;
+  // As a deadline, so that the time in the inbox counts.
+  timeout += std::chrono::floor<milliseconds>(transport::now().time_since_epoch());
   if (!reactor_.leave_message(message, timeout, done)) done({Errc::overloaded, kInboxFull, {}});
 }
 
@@ -326,7 +328,7 @@ void ClientCore::begin_pass(Time now) {
 
 bool ClientCore::take(const Outgoing& message, milliseconds timeout, ReplyCallback done) {
   if (!done) return plane_.take_tell(message);
-  plane_.ask(message, timeout, std::move(done));
+  plane_.ask_until(message, Time{timeout}, std::move(done));
   return true;
 }
 

@@ -91,6 +91,13 @@ std::uint64_t ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyC
   return slot;
 }
 
+void ClientPlane::ask_until(const Outgoing& out, Time deadline, ReplyCallback&& done) {
+  const auto left = std::chrono::ceil<milliseconds>(deadline - now_);
+  if (left.count() < 0) return outcomes_.callbacks().run(std::move(done), {Errc::expired, {}, {}});
+  (void)ask(out, std::clamp(left, milliseconds(1), milliseconds(wire::kTimeLeftMsMax)),
+            std::move(done));
+}
+
 void ClientPlane::cancel(std::uint64_t slot, std::string_view type, std::string_view id) {
   auto ask = outcomes_.asks().close(slot);
   if (!ask) return;

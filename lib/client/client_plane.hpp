@@ -41,6 +41,7 @@ class ClientPlane final : private SessionEvents {
   [[nodiscard]] std::uint64_t pending_tells() const { return router_.pending_tells(); }
   // Returns its slot, for `cancel`.
   std::uint64_t ask(const Outgoing& message, milliseconds timeout, ReplyCallback&& done);
+  void ask_until(const Outgoing& message, Time deadline, ReplyCallback&& done);
   void cancel(std::uint64_t slot, std::string_view type, std::string_view id);
   // Says goodbye, ends every pending ask in `stopped`, and refuses all later calls with it.
   void stop(std::string_view text);

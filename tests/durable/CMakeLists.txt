@@ -7,6 +7,7 @@ shardbus_python_test(durable autopilot SCRIPT autopilot_test.py tags_test.py COS
 shardbus_python_test(durable linearizability SCRIPT linearizability_test.py FULL)
 shardbus_python_test(durable failover SCRIPT failover_test.py)
 shardbus_python_test(durable late_replies SCRIPT late_replies_test.py)
+shardbus_python_test(durable held_asks SCRIPT held_asks_test.py)
 shardbus_python_test(durable copies SCRIPT copies_test.py routine_test.py refused_rows_test.py
                      COST 30)
 shardbus_python_test(durable failover_bank SCRIPT failover_bank_test.py FULL COST 90)

@@ -95,7 +95,8 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
   gated_bytes_ += envelope.size();
   ++session.gated;
   if (message.kind == wire::Kind::ask) session.uncommitted.emplace(message.correlation.opaque);
-  auto send = [this, number = session.number, envelope = std::move(envelope)](bool committed) {
+  auto send = [this, number = session.number, envelope = std::move(envelope),
+               arrived = context_.now - context_.frame_age](bool committed) {
     gated_bytes_ -= envelope.size();
     FrontSession* const worker = sessions_.find(number);
     wire::Message held = wire::own_envelope(envelope).message;
@@ -108,10 +109,27 @@ void FrontDispatch::from_worker(FrontSession& session, wire::Message& message) {
     if (held.kind == wire::Kind::ask &&
         worker->uncommitted.extract(std::string(held.correlation.opaque)).empty())
       return refuse(*worker, held, Errc::cancelled, {});
-    committed ? dispatch(*worker, held) : refuse(*worker, held, Errc::not_ready, kNotCommitted);
+    if (!committed) return refuse(*worker, held, Errc::not_ready, kNotCommitted);
+    dispatch_held(*worker, held, std::chrono::floor<milliseconds>(context_.now - arrived));
   };
   const auto source = sender.cell != nullptr ? OutputSource::of(sender.cell->id()) : sender.source;
   remote_.outputs().after_commit(sender.shard->output, source, std::move(send));
+}
+
+// The worker's own timer has been running since it sent the ask.
+void FrontDispatch::dispatch_held(FrontSession& session, wire::Message& message,
+                                  milliseconds waited) {
+  if (message.kind == wire::Kind::ask) {
+    const milliseconds left = time_allowed(message) - waited;
+    if (left.count() <= 0) {
+      context_.count(Count::expired_unstarted);
+      return refuse(session, message, Errc::expired, {});
+    }
+    message.time_left_ms = static_cast<std::uint32_t>(left.count());
+  }
+  const milliseconds of_other_frame = std::exchange(context_.frame_age, {});
+  dispatch(session, message);
+  context_.frame_age = of_other_frame;
 }
 
 void FrontDispatch::dispatch(FrontSession& session, wire::Message& message) {

@@ -54,6 +54,7 @@ class FrontDispatch {
               std::string_view text);
   void dispatch_after_commit(FrontSession& session, const wire::Message& message,
                              const TurnProtocol::Sender& sender);
+  void dispatch_held(FrontSession& session, wire::Message& message, milliseconds waited);
   void dispatch(FrontSession& session, wire::Message& message);
   void dispatch_tell(FrontSession& session, wire::Message& message, wire::Moved* moved);
   void keep_tell(wire::Message& message, std::uint64_t client);

@@ -2,6 +2,7 @@
 // to their face.
 #include <gtest/gtest.h>
 
+#include <future>
 #include <shardbus/shardbus.hpp>
 #include <string>
 #include <thread>
@@ -76,6 +77,26 @@ TEST_F(Burst, AClientLosesNoTellThatItAccepted) {
   second_.wait_ready(20s, 2).check();
   auto client = shardbus::Client::connect({.nodes = {second_.listen_address()}}).value();
   tell_and_count(client);
+}
+
+TEST_F(Burst, AnAskThatExpiresBehindASlowCallbackIsNotSent) {
+  second_.wait_ready(20s, 2).check();
+  auto client = shardbus::Client::connect({.nodes = {second_.listen_address()}}).value();
+  const shardbus::EntityRef counter = client.entity("counter", "c");
+  std::promise<void> entered, released;
+  std::promise<shardbus::Errc> outcome;
+  counter.ask<std::uint64_t>("get", Get{}, 60s, [&](const auto& /*total*/) {
+    entered.set_value();
+    released.get_future().wait();
+  });
+  entered.get_future().wait();
+  counter.ask<void>("add", Add{1}, 200ms, [&](const auto& done) {
+    outcome.set_value(done ? shardbus::Errc::ok : done.error().code());
+  });
+  std::this_thread::sleep_for(210ms);  // its deadline
+  released.set_value();
+  EXPECT_EQ(outcome.get_future().get(), shardbus::Errc::expired);
+  EXPECT_EQ(counter.ask<std::uint64_t>("get", Get{}, 60s).value(), 0U);
 }
 
 // Of 3,000 tells right before the end of a client often a third arrived.
