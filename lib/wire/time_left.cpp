@@ -31,8 +31,8 @@ bool deduct_from(std::string& envelope, std::string_view message, std::uint64_t 
 }  // namespace
 
 bool deduct_wait(std::string& envelope, Duration waited) {
-  if (waited < milliseconds(1)) return true;
-  const auto waited_ms = static_cast<std::uint64_t>(waited / milliseconds(1));
+  if (waited < std::chrono::milliseconds(1)) return true;
+  const auto waited_ms = static_cast<std::uint64_t>(waited / std::chrono::milliseconds(1));
   if (Cursor in(envelope); !has_kind(in, Kind::stream_message))
     return deduct_from(envelope, envelope, waited_ms);
   if (StreamMessage item; decode(own_envelope(envelope), item) == Errc::ok)
