@@ -20,7 +20,8 @@ HOUSEKEEPING = re.compile(r"pg_class|shardbus\.(directory|find_due|meta|prune|re
 class RoundTrips(Proxy):
     """Lists the requests that a client begins after the server has spoken.
 
-    Each is its SQL, or None for a login and for a connection's first preparation of a statement.
+    Each is its SQL, or None for a login, for a connection's first preparation of a statement, and
+    for a read of the node's own documents, such as the list of subscriptions.
     """
 
     def __init__(self, port):
@@ -43,7 +44,9 @@ def statement(message, prepared):
     if kind == b"P" and fields[0] and fields[0] not in prepared:
         prepared[fields[0]] = fields[1]
         return None
-    return prepared[fields[1]] if kind == b"B" else " ".join(fields[:2])
+    sql = prepared[fields[1]] if kind == b"B" else " ".join(fields[:2])
+    names_a_counter = any(name.encode() in message for name in OPTIONS)
+    return None if "shardbus.load(" in sql and not names_a_counter else sql
 
 
 @pytest.mark.parametrize("persistence", ["state", pytest.param("events", marks=pytest.mark.full)])
@@ -58,7 +61,7 @@ def test_a_lone_write_takes_one_round_trip(database, persistence):
                 before = len(proxy.requests)
                 assert counter.ask("add", {"amount": 1}, PATIENCE, **options(number)) == number
                 trips.append(proxy.requests[before:])
-            # The first write also loads the entity.
+            assert any("shardbus.load(" in (sql or "") for sql in trips[0]), "it is loaded first"
             own = [[sql for sql in trip if sql and not HOUSEKEEPING.search(sql)]
                    for trip in trips[1:]]
             for number, statements in enumerate(own, 2):
