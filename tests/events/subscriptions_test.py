@@ -217,6 +217,14 @@ def test_an_impossible_source_refuses_the_worker(node, source, why):
         pass
 
 
+def test_a_wait_for_a_misspelt_source_says_that_it_has_no_host(node):
+    with hosting(node, archive("misled", "rom")):
+        await_row(node, "misled", state="no_source")
+        waited = node.ctl("--timeout", "2s", "subscriptions", "wait", "misled", "rom")
+    assert waited.returncode != 0 and "start a host for the type rom" in waited.stderr
+    operate(node, "remove", "misled", "rom", "--yes")
+
+
 def test_a_wait_that_begins_before_the_subscription_covers_its_backlog(node, rooms):
     post(rooms("waited")("a"), *["slow"] * 60)
     with concurrent.futures.ThreadPoolExecutor() as pool:

@@ -172,6 +172,10 @@ struct CatchUp {
             " waiting events and " + row.at("parked").dump() + " parked sources";
       remedy = row.at("state") == "paused" ? "resume it"
                                            : "see `shardbusctl subscriptions`, or raise --timeout";
+      if (row.at("state") == "no_source")
+        remedy = "start a host for the type " + cell(row.at("source")) + ", or check that name";
+      if (row.at("state") == "no_receiver")
+        remedy = "start a host for the type " + cell(row.at("receiver")) + " that subscribes to it";
       if (runs && row.at("parked") != 0) remedy = "`shardbusctl subscriptions` lists their errors";
       if (!runs && row.at("state") == "running") {
         why = "the owner of its source's first shard has not confirmed that it runs";
