@@ -49,8 +49,8 @@ class Loader {
 
   struct Reader {
     Queue loads, lookups;
-    std::vector<std::weak_ptr<Record>>
-        receiving;  // each has added to `lookups` since its last call
+    // Those that have added to `lookups` since its last call, and may get more messages.
+    std::vector<std::weak_ptr<Record>> receiving;
   };
 
   void add(const Record& record, Request request);
