@@ -85,10 +85,13 @@ def test_buttons_change_a_subscription(browser, tmp_path):
         press(browser, "#parked", "Skip", confirms=True)
         browser.wait_for_text("#parked", "Skipped, once delivery goes on")
         press(browser, "#subscriptions", "Resume")
+        browser.wait_for_row("#subscriptions", State="running")
         wait_for_parked(node, 0)
         press(browser, "#subscriptions", "Replay", confirms=True)
         wait_for_parked(node, len(ids))
         assert browser.messages() == []
+        # A live page would replace the row with an older one from the members' reports.
+        browser.find("#pause").click()
         node.kill()
         press(browser, "#subscriptions", "Pause")
         browser.wait_for_text("#subscriptions-outcome", "was not confirmed: connection failed")
