@@ -47,8 +47,10 @@ Result<EventPosition> EventPosition::parse(std::string_view text, EntityTag enti
       (!rest.empty() && !take_next(named.value)) || !rest.empty())
     return no_position(text);
   if (named == entity) return found;
-  return Status(Errc::history_changed, "the cursor " + found.text(named) +
-                                           " belongs to another entity; keep one for each entity");
+  return Status(
+      Errc::history_changed,
+      "the cursor " + found.text(named) +
+          " belongs to another entity or is cut short; keep the whole cursor of each entity");
 }
 
 std::string EventPosition::text(EntityTag entity) const {

@@ -115,6 +115,13 @@ def test_the_cursor_of_another_entity_is_refused(node, name):
         follower.next(TIMEOUT)
 
 
+def test_a_cursor_that_was_cut_is_not_only_blamed_on_another_entity(node):
+    room = node.client.entity("room", "cut")
+    post(room, 1)
+    with pytest.raises(shardbus.HistoryChanged, match="or is cut short"):
+        room.history(after=room.history()[0].cursor[:-1])
+
+
 def test_a_type_without_events_says_so(node):
     with pytest.raises(shardbus.InvalidArgument, match="counter stores no events"):
         revisions(node.client.entity("counter", "a"))
