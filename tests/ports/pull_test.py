@@ -58,6 +58,39 @@ def test_bad_messages_are_counted_and_logged(cluster, sockets):
     assert "pull.bad_message" in line and "address=127.0.0.1" in line and "\x1b" not in line
 
 
+@pytest.mark.parametrize(("type_name", "method", "reason", "threads"), [
+    ("countre", "add", "no_such_type", "0"),
+    ("counter", "ad", "no_such_method", "0"),
+    ("counter", "ad", "no_such_method", "2"),
+    ("counter", "add", "decode_failed", "0"),
+    ("topic", "publsh", "no_such_method", "0"),
+    ("topic", "publish", "decode_failed", "2")])
+def test_the_log_names_a_tell_that_cannot_run(cluster, sockets, type_name, method, reason, threads):
+    node = cluster.add("a", *flags(), "--workers", threads)
+    frames = [type_name.encode(), b"x\ny", method.encode(), b"\xc1"]
+    sockets.push(node.daemon).send_multipart(frames)
+    line = node.daemon.wait_for_line("delivery.tell_dropped")
+    assert re.search(rf"reason={reason} text=\S.* type={type_name} id=x y method={method}$", line)
+    assert node.counter("tells_dropped") == 1
+
+
+@pytest.mark.parametrize("persistence", ["none", "state"])
+def test_the_log_leads_to_the_worker_that_cannot_run_a_tell(cluster, sockets, caplog, persistence):
+    @shardbus.define("desk", shards=1, persistence=persistence)
+    class Desk:
+        state: int = 0
+
+        def take(self, value: int):
+            self.state = value
+
+    node = cluster.add("a", *flags())
+    cluster.worker(node, [Desk], name="porter")
+    cluster.wait(types=["desk"])
+    sockets.push(node.daemon).send_multipart([b"desk", b"ann", b"take", b"\xc1"])
+    assert re.search(r"text=\S.* worker=porter$", node.daemon.wait_for_line("tell_dropped"))
+    assert "desk 'ann': the tell 'take' cannot run" in caplog.text
+
+
 @pytest.mark.parametrize("sizes", [[3 << 20], [1 << 20] * 6], ids=["frame", "message"])
 def test_an_oversized_message_ends_only_its_connection(cluster, sockets, sizes):
     node = cluster.add("a", "--pull-listen", ANY)

@@ -123,7 +123,7 @@ void AskTable::abandon(Errc code, std::string_view text) {
     for (const std::string& envelope : links_.at(node.key).take_unsent()) {
       const wire::Message message = wire::own_envelope(envelope).message;
       const bool asks = message.kind == wire::Kind::ask;
-      asks ? aim({message.correlation.slot}, kNoNode) : refuse(kNoNode, 0, code, message.type);
+      asks ? aim({message.correlation.slot}, kNoNode) : refuse(message, code, text);
     }
   }
   asks_.close_if([](const Asks::Ask&) { return true; },
@@ -156,9 +156,12 @@ void AskTable::abandon(Errc code, std::string_view text) {
                                         std::string_view text) {
   const wire::Correlation& port = message.correlation;
   if (port.is_port()) return answer(port.node, port.slot, {code, text, {}});
-  refuse(kNoNode, 0, code,
-         std::string(text) + " type=" + std::string(message.type) +
-             " id=" + std::string(message.id) + " method=" + std::string(message.method));
+  context_.drop_tell(TellName::of(message), code, text);
+}
+
+void AskTable::refuse(const core::Parked& parked, Errc code, std::string_view text) {
+  if (parked.asker != kNoNode) return answer(parked.asker, parked.slot, {code, text, {}});
+  context_.drop_tell(TellName::of(wire::own_envelope(parked.envelope).message), code, text);
 }
 
 // 0: there is no room, and the client has been told.

@@ -139,7 +139,7 @@ void ShardProtocol::take_message(const Worker& worker, const TypeInfo& type, Sha
     return context_.count(Count::malformed_frames);
   }
   if (release == nullptr) {
-    if (!ask) entities_.calls.answer({}, {Errc::stale_owner, "the shard moved on", {}});
+    if (!ask) context_.drop_tell(TellName::of(message), Errc::stale_owner, "the shard moved on");
     return;
   }
   const std::optional<Caller> taken =
@@ -152,8 +152,9 @@ void ShardProtocol::take_message(const Worker& worker, const TypeInfo& type, Sha
   const Backlog& backlog = *release->shard->backlog;
   if (backlog.bytes + message.bytes() + kLetterOverhead >
       (ask ? backlog.byte_limit : context_.tell_limit().bytes)) {
-    return entities_.calls.answer(
-        caller.address, {Errc::overloaded, "too much waits for the shard's next host", {}});
+    constexpr std::string_view kFull = "too much waits for the shard's next host";
+    return ask ? entities_.calls.answer(caller.address, {Errc::overloaded, kFull, {}})
+               : context_.drop_tell(TellName::of(message), Errc::overloaded, kFull);
   }
   release->returned.push_back(
       entities_.table.make_letter(*release->shard, 0, message, caller.deadline));

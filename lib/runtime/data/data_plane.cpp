@@ -227,7 +227,7 @@ bool DataPlane::take_tell(const Outgoing& message) {
     const Raised accepted(parts_.context.accepted);
     outcome = tell(message);
   }
-  if (outcome != Errc::ok) parts_.asks.refuse(kNoNode, 0, outcome, message.type);
+  if (outcome != Errc::ok) parts_.context.drop_tell(TellName::of(message), outcome, message.type);
   return room;
 }
 

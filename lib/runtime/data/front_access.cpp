@@ -196,7 +196,8 @@ bool FrontAccess::within_limits(FrontSession& session, const wire::Message& mess
                                : "the rate limit of " + std::to_string(session.rate->rate()) +
                                      " messages per second is reached; retry later";
   if (tell) {
-    context_.drop_tell(Errc::overloaded, why + ", or send HELLO to be slowed instead");
+    context_.drop_tell(TellName::of(message), Errc::overloaded,
+                       why + ", or send HELLO to be slowed instead");
   } else {
     sessions_.send_error(session, message.correlation, Errc::overloaded, why);
   }

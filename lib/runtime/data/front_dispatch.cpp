@@ -171,7 +171,7 @@ void FrontDispatch::keep_tell(wire::Message& message, std::uint64_t client) {
     const Raised accepted(context_.accepted);
     outcome = router_.submit_tell(message, client);
   }
-  if (outcome != Errc::ok) asks_.refuse(kNoNode, 0, outcome, message.type);
+  if (outcome != Errc::ok) context_.drop_tell(TellName::of(message), outcome, message.type);
 }
 
 void FrontDispatch::dispatch_ask(FrontSession& session, wire::Message& message,

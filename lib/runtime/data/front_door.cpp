@@ -198,7 +198,8 @@ void FrontDoor::on_reply(FrontSession& session, const wire::Envelope& envelope) 
   (void)session.credit.receive(envelope.raw.size());
   (void)sessions_.begin(session);  // for its credit
   if (reply.correlation.none() && reply.code != 0 && session.calls)
-    return context_.drop_tell(Errc{reply.code}, reply.text);
+    return context_.drop_tell(Errc{reply.code},
+                              std::string(reply.text) + " worker=" + session.label);
   if (!reply.correlation.is_port()) return context_.drop_reply("it has no reply port");
   // From a worker, too_large is about the reply of a handler that has run.
   const Errc code = Errc{reply.code} == Errc::too_large ? Errc::handler_failed : Errc{reply.code};
@@ -215,7 +216,7 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
     sessions_.send_error(*session, envelope.correlation, Errc::overloaded,
                          session->implicit ? kImplicitAsksFull : "over the credit");
   } else {
-    context_.drop_tell(Errc::overloaded, "over the credit");
+    context_.drop_tell(TellName::of(envelope.message), Errc::overloaded, "over the credit");
   }
   if (!session->implicit && ++session->strikes >= kStrikesMax) {
     context_.count(Count::kicked);
@@ -242,7 +243,7 @@ bool FrontDoor::over_credit(FrontSession*& session, const wire::Envelope& envelo
   if (session.close || !sessions_.calls_ended()) return false;
   if (envelope.kind == wire::Kind::tell) {
     session.told_too_late = true;
-    context_.drop_tell(Errc::stopped, kLeft);
+    context_.drop_tell(TellName::of(envelope.message), Errc::stopped, kLeft);
   } else if (!session.told_too_late) {
     sessions_.send_error(session, envelope.correlation, Errc::not_ready, kLeft);
   }

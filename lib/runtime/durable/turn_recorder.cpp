@@ -155,7 +155,13 @@ void TurnRecorder::take_own_replies(Turn& turn, Changes& changes) {
   const Letter* next = turn.letters.front();
   std::erase_if(changes.replies, [&](Changes::Reply& one) {
     if (!one.to.valid()) {  // a tell was refused
-      parts_.calls.answer(one.to, one.reply.view());
+      const ReplyView reply = one.reply.view();
+      // The messages of a batch have the same names.
+      if (const Letter* const first = turn.letters.front(); first != nullptr && !reply.ok()) {
+        context_.drop_tell(first->name(), reply.error, reply.text);
+      } else {
+        parts_.calls.answer(one.to, reply);
+      }
       return true;
     }
     const auto is_for = [&](const Letter& letter) {
@@ -219,7 +225,8 @@ void TurnRecorder::roll_back(Record& record, Turn& turn, TurnResult& result,
   for (const Letter& letter : turn.letters) {
     if (turn.kind != Turn::Kind::invoke) break;
     Call& call = *letter.call;
-    if (call.is_tell && result.outcome == TurnOutcome::done) parts_.calls.answer({}, error.view());
+    if (call.is_tell && result.outcome == TurnOutcome::done)
+      context_.drop_tell(letter.name(), error.code, error.view().text);
     if (!has_refusal(call) || record.spoiled) parts_.calls.set_reply(call, error);
     if (auto again = parts_.calls.redelivery(call, call.reply->view())) {
       call.reply = std::move(again);

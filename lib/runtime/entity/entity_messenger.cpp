@@ -101,7 +101,9 @@ Status EntityMessenger::tell(const Outgoing& message) {
     if (!check_turn(work.get())) return;
     const Status sent =
         committed ? node_->keep_tell(view_of(owned)) : Status(Errc::not_ready, kNotCommitted);
-    if (!sent) (void)node_->answer({}, {sent.code(), sent.text(), {}});  // counts and logs it
+    if (sent) return;
+    const std::string text = TellName::of(view_of(owned)).appended_to(sent.text());
+    (void)node_->answer({}, {sent.code(), text, {}});  // counts and logs it
   });
   return {};
 }
@@ -155,7 +157,13 @@ Status EntityMessenger::answer(const ReplyAddress& to, const ReplyView& reply) {
                                                          const ReplyView& reply) {
   HandlerEnvironment* const running = handler();
   if (running != nullptr && running->trace != nullptr) running->trace->note_reply(to, reply);
-  if (!inlet_) return send_reply(to, reply);
+  if (!inlet_) {
+    const bool drops_tell = !to.valid() && !reply.ok() && reply.error != Errc::rejected;
+    if (!drops_tell || running == nullptr || running->message == nullptr)
+      return send_reply(to, reply);
+    const TellName tell{running->context.type(), running->context.id(), running->message->method};
+    return send_reply(to, {reply.error, tell.appended_to(reply.text), {}});
+  }
   OwnedReply owned = OwnedReply::of(reply);
   const bool in_turn = running != nullptr && running->durable != nullptr;
   // The rollback makes this one true.

@@ -19,6 +19,10 @@ std::string describe(const EntityShard& shard, const Cell& cell) {
   return "type=" + shard.kind.info->name + " id=" + std::string(cell.id());
 }
 
+TellName Letter::name() const {
+  return {kind->info->name, message().id, message().method};
+}
+
 void Letter::look_up_method() {
   progress.method = &kind->methods.of(message().method);
 }

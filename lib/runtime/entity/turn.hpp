@@ -18,6 +18,7 @@
 #include "runtime/entity/kept_message.hpp"
 #include "runtime/entity/method_table.hpp"
 #include "runtime/shared/backlog.hpp"
+#include "runtime/shared/tell_name.hpp"
 
 namespace shardbus::runtime {
 
@@ -69,6 +70,7 @@ struct Letter {
   };
 
   [[nodiscard]] const wire::Message& message() const { return kept.message(); }
+  [[nodiscard]] TellName name() const;
   // 0 unless it came from a client's session.
   [[nodiscard]] std::uint32_t client() const { return wire::client_tag(message().flags); }
   [[nodiscard]] bool may_keep_port() const;

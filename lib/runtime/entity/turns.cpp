@@ -371,10 +371,16 @@ void Turns::abandon(Work& work, const std::shared_ptr<Cell>& cell, std::string_v
       } else if (call && (call->stage != Call::Stage::direct || call->from_outbox)) {
         parts_.calls.fail(*call, ReplyView::of(error));
       } else if (caller.valid() ? !call || call->slot != 0 : !work.shard->local()) {
-        parts_.calls.answer(caller, ReplyView::of(error));
+        fail(letter, ReplyView::of(error));
       }
     }
   }
+}
+
+void Turns::fail(const Letter& letter, const ReplyView& error) {
+  const ReplyAddress caller = letter.reply_address(context_.self());
+  caller.valid() ? parts_.calls.answer(caller, error)
+                 : context_.drop_tell(letter.name(), error.error, error.text);
 }
 
 void Turns::finish_tick(const Letter& letter) {
@@ -390,7 +396,7 @@ void Turns::refuse(std::unique_ptr<Letter> letter, const ReplyView& error) {
   drop_tick(*letter);
   letter->kind->totals.refusals.add(error.error);
   if (letter->trace != nullptr) parts_.tracer.end(*letter, kNever, error.status().message());
-  parts_.calls.answer(letter->reply_address(context_.self()), error);
+  fail(*letter, error);
   parts_.table.recycle(std::move(letter));
 }
 

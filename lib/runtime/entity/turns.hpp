@@ -52,6 +52,7 @@ class Turns {
   void close(Work& work, Turn& turn);
   void refuse_copies(Work& work, const Letter& suspect, WorkerTag lost);
   // For a letter that may be a timer's tick: the first after its turn, the second without one.
+  void fail(const Letter& letter, const ReplyView& error);
   void finish_tick(const Letter& letter);
   void drop_tick(const Letter& letter);
   void end_sharers(Turn& turn);

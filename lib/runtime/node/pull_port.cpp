@@ -115,7 +115,8 @@ std::size_t PullPort::submit(DataPlane& plane, Sender& sender) {
   for (; moved < kPerTurn && !sender.queue.empty(); ++moved) {
     const Outgoing tell = pushed_tell(sender.queue.front());
     if (revoked) {
-      context.drop_tell(Errc::not_authorised, "the key of a PUSH socket was revoked");
+      context.drop_tell(TellName::of(tell), Errc::not_authorised,
+                        "the key of a PUSH socket was revoked");
     } else if (rights != nullptr && !rights->may_send(tell.type, tell.method)) {
       access.note_denial(*rights, access::why_denied(tell.type, tell.method));
       context.count_dropped_tell(Errc::not_authorised);

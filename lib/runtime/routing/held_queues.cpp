@@ -264,7 +264,8 @@ void HeldQueues::end(const std::vector<HeldMessage>& over) {
                           (shards_.find_type(type) != nullptr || was_durable(type));
     const Status error = unhosted ? no_worker_hosts(type) : Status(held.ends_in, type);
     if (held.slot == 0) {
-      if (envelope.kind != wire::Kind::fence) asks_.refuse(kNoNode, 0, error.code(), error.text());
+      if (envelope.kind != wire::Kind::fence)
+        context_.drop_tell(TellName::of(envelope.message), error.code(), error.text());
     } else if (auto ask = asks_.slots().close(held.slot)) {
       asks_.fail_unsent(std::move(*ask), error);
     }

@@ -374,7 +374,7 @@ bool Regions::rescue(Type& type, ShardId id, const core::Parked& late) {
 void Regions::fail_parked(Type& type, ShardId id, const core::FailParked& failure) {
   const core::Parked& parked = failure.message;
   if (failure.code == Errc::stale_owner && rescue(type, id, parked)) return;
-  asks_.refuse(parked.asker, parked.slot, failure.code, "");
+  asks_.refuse(parked, failure.code, "");
 }
 
 bool Regions::put_back(const Outgoing& tell, std::uint64_t sequence) {
@@ -391,8 +391,7 @@ bool Regions::put_back(const Outgoing& tell, std::uint64_t sequence) {
 void Regions::deliver_parked(Type& type, ShardId id, const core::Parked& parked) {
   if (type.info->map().version > 0 &&
       !belongs(type, id, wire::own_envelope(parked.envelope).message.id))
-    return asks_.refuse(parked.asker, parked.slot, Errc::stale_owner,
-                        "the shard was split or merged");
+    return asks_.refuse(parked, Errc::stale_owner, "the shard was split or merged");
   entities_.admission.deliver_moved(entities_of(type, id), parked);
 }
 

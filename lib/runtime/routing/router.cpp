@@ -317,8 +317,9 @@ void Router::send_held(Type& type, Shard& shard, const HeldMessage& held) {
     outcome = pass_on(type, shard, message, 0, held.deadline);
   }
   if (outcome == Errc::ok) return;
-  asks_.refuse(message.correlation.node, held.slot, outcome,
-               core::reason_of(outcome, message.type));
+  const std::string_view why = core::reason_of(outcome, message.type);
+  if (held.slot == 0) return context_.drop_tell(TellName::of(message), outcome, why);
+  asks_.refuse(message.correlation.node, held.slot, outcome, why);
 }
 
 void Router::check_fence_later(const Type& type, ShardId id) {

@@ -26,6 +26,7 @@
 #include "runtime/shared/pool_use.hpp"
 #include "runtime/shared/ports.hpp"
 #include "runtime/shared/strict_right.hpp"
+#include "runtime/shared/tell_name.hpp"
 #include "runtime/shared/test_mode.hpp"
 #include "wire/limits.hpp"
 
@@ -314,6 +315,10 @@ struct DataContext {
     count_dropped_tell(code);
     listener->log(LogLevel::warn, "delivery.tell_dropped",
                   "reason=" + std::string(error_info(code).name) + " text=" + std::string(text));
+  }
+  [[gnu::cold, gnu::noinline]] void drop_tell(const TellName& tell, Errc code,
+                                              std::string_view text) {
+    code == Errc::rejected ? drop_tell(code, text) : drop_tell(code, tell.appended_to(text));
   }
   [[gnu::cold, gnu::noinline]] void drop_reply(std::string_view why, std::uint64_t replies = 1) {
     count(Count::late_answers, replies);

@@ -197,4 +197,4 @@ def unpack(data: bytes) -> Any:
                 data, raw=False, strict_map_key=False,
                 object_pairs_hook=lambda pairs: {_hashable(key): item for key, item in pairs})
     except Exception as error:
-        raise DecodeFailed(str(error)) from error
+        raise DecodeFailed(str(error) or "the data is not MessagePack; pack it first") from error
