@@ -4,6 +4,7 @@ import dataclasses
 
 import shardbus
 from failing_shop import ADMIN_TOKEN, TOKEN, shop, token_flags
+from selenium.webdriver.common.keys import Keys
 
 
 @dataclasses.dataclass
@@ -27,7 +28,7 @@ def list_entities(browser, **fields):
     for name in ("type", "where", "order"):
         browser.run("document.querySelector(arguments[0]).value = arguments[1]",
                     f"#entities-{name}", fields.get(name, ""))
-    browser.find("#entities-form button").click()
+    browser.find("#entities-form button").send_keys(Keys.ENTER)  # a click may miss as panels grow
 
 
 def test_an_admin_lists_and_filters_entities(browser, tmp_path):
@@ -37,6 +38,8 @@ def test_an_admin_lists_and_filters_entities(browser, tmp_path):
             node.ask("bill", f"b{number:02}", "put", {"owner": "<b>ann</b>", "total": number})
             node.ask("cart", f"c{number:02}", "put", {"content": {}})
         browser.open(node.daemon.fields["http"].replace("//", f"//anyone:{ADMIN_TOKEN}@"))
+        browser.wait_for_text("#entities", "Activates nothing")
+        browser.wait_for_row("#members", Node="a")
         list_entities(browser, type="bill", where="total > 5\nowner contains ann", order="total")
         browser.wait_for_row("#entities", Id="b06", View='{"owner": "<b>ann</b>", "total": 6}')
         assert len(browser.table("#entities")) == 50

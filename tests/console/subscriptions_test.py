@@ -89,6 +89,7 @@ def test_buttons_change_a_subscription(browser, tmp_path):
         wait_for_parked(node, 0)
         press(browser, "#subscriptions", "Replay", confirms=True)
         wait_for_parked(node, len(ids))
+        browser.wait_for_row("#subscriptions", State="running", Parked=str(len(ids)))
         assert browser.messages() == []
         # A live page would replace the row with an older one from the members' reports.
         browser.find("#pause").click()
