@@ -159,11 +159,6 @@ void AskTable::abandon(Errc code, std::string_view text) {
   context_.drop_tell(TellName::of(message), code, text);
 }
 
-void AskTable::refuse(const core::Parked& parked, Errc code, std::string_view text) {
-  if (parked.asker != kNoNode) return answer(parked.asker, parked.slot, {code, text, {}});
-  context_.drop_tell(TellName::of(wire::own_envelope(parked.envelope).message), code, text);
-}
-
 // 0: there is no room, and the client has been told.
 std::uint64_t AskTable::open_for(const ClientAsk& ask, NodeKey target, Time deadline, bool admin) {
   if (asks_.full()) {

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "core/delivery/pending_asks.hpp"
-#include "core/region/region_types.hpp"
 #include "core/traffic/ask_timer.hpp"
 #include "runtime/asks/ask_origin.hpp"
 #include "runtime/asks/early_replies.hpp"
@@ -44,7 +43,6 @@ class AskTable {
   }
   void refuse(NodeKey asker, std::uint64_t slot, Errc code, std::string_view text);
   void refuse(const wire::Message& message, Errc code, std::string_view text);
-  void refuse(const core::Parked& parked, Errc code, std::string_view text);
 
   void fail(Asks::Ask&& ask, Errc code, std::string_view text, std::string_view cause = {});
   void fail_target(NodeKey target, Errc code, std::string_view text);

@@ -51,8 +51,8 @@ class Turns {
  private:
   void close(Work& work, Turn& turn);
   void refuse_copies(Work& work, const Letter& suspect, WorkerTag lost);
-  // For a letter that may be a timer's tick: the first after its turn, the second without one.
   void fail(const Letter& letter, const ReplyView& error);
+  // For a letter that may be a timer's tick: the first after its turn, the second without one.
   void finish_tick(const Letter& letter);
   void drop_tick(const Letter& letter);
   void end_sharers(Turn& turn);

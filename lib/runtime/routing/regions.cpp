@@ -18,6 +18,11 @@ bool prepares_late(const core::Region& region, Generation move) {
   return forwards && region.generation() < move;
 }
 
+void refuse_parked(AskTable& asks, const core::Parked& parked, Errc code, std::string_view text) {
+  if (parked.asker != kNoNode) return asks.refuse(parked.asker, parked.slot, code, text);
+  asks.refuse(wire::own_envelope(parked.envelope).message, code, text);
+}
+
 // False only if a map that a failed node left behind turned up during a move.
 bool belongs(const Type& type, ShardId shard, std::string_view id) {
   return type.info->map().version == 0 || type.info->find_shard(id) == shard;
@@ -374,7 +379,7 @@ bool Regions::rescue(Type& type, ShardId id, const core::Parked& late) {
 void Regions::fail_parked(Type& type, ShardId id, const core::FailParked& failure) {
   const core::Parked& parked = failure.message;
   if (failure.code == Errc::stale_owner && rescue(type, id, parked)) return;
-  asks_.refuse(parked, failure.code, "");
+  refuse_parked(asks_, parked, failure.code, "");
 }
 
 bool Regions::put_back(const Outgoing& tell, std::uint64_t sequence) {
@@ -391,7 +396,7 @@ bool Regions::put_back(const Outgoing& tell, std::uint64_t sequence) {
 void Regions::deliver_parked(Type& type, ShardId id, const core::Parked& parked) {
   if (type.info->map().version > 0 &&
       !belongs(type, id, wire::own_envelope(parked.envelope).message.id))
-    return asks_.refuse(parked, Errc::stale_owner, "the shard was split or merged");
+    return refuse_parked(asks_, parked, Errc::stale_owner, "the shard was split or merged");
   entities_.admission.deliver_moved(entities_of(type, id), parked);
 }
 

@@ -197,4 +197,6 @@ def unpack(data: bytes) -> Any:
                 data, raw=False, strict_map_key=False,
                 object_pairs_hook=lambda pairs: {_hashable(key): item for key, item in pairs})
     except Exception as error:
-        raise DecodeFailed(str(error) or "the data is not MessagePack; pack it first") from error
+        # msgpack's FormatError and StackError have no text.
+        text = str(error) or "the data is not MessagePack, or is nested too deeply"
+        raise DecodeFailed(text) from error
