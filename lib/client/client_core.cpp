@@ -174,12 +174,19 @@ void ClientCore::ask(const Outgoing& message, milliseconds timeout, ReplyCallbac
   }
   if (stopped_.load()) return done(ReplyView::of(fork_.stopped_error()));
   if (message.stop != nullptr && message.stop->stop_possible()) {
-    const auto plane = [this]() -> ClientPlane& { return plane_; };
+    const auto plane = [this]() -> ClientPlane& {
+      plane_.look(transport::now());
+      return plane_;
+    };
     if (!transport::ask_cancellably(reactor_, plane, message, timeout, done))
       done({Errc::overloaded, kInboxFull, {}});
     return;
   }
-  if (reactor_.try_run([&] { plane_.ask(message, timeout, std::move(done)); })) return;
+  const auto ask = [&, in_callback = inside_callback()] {
+    if (in_callback) plane_.look(transport::now());
+    plane_.ask(message, timeout, std::move(done));
+  };
+  if (reactor_.try_run(ask)) return;
   // As a deadline, so that the time in the inbox counts.
   timeout += std::chrono::floor<milliseconds>(transport::now().time_since_epoch());
   if (!reactor_.leave_message(message, timeout, done)) done({Errc::overloaded, kInboxFull, {}});

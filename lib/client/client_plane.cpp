@@ -78,7 +78,7 @@ std::uint64_t ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyC
     return 0;
   }
   if (!outcomes_.callbacks().running()) sessions_.hurry();
-  const Time deadline = now_ + timeout;
+  const Time deadline = sessions_.recent() + timeout;
   const auto [slot, opened] =
       outcomes_.asks().open(kNoNode, deadline, deadline + CallOutcomes::kGrace);
   opened.origin.callback = std::move(done);
@@ -92,7 +92,7 @@ std::uint64_t ClientPlane::ask(const Outgoing& out, milliseconds timeout, ReplyC
 }
 
 void ClientPlane::ask_until(const Outgoing& out, Time deadline, ReplyCallback&& done) {
-  const auto left = std::chrono::ceil<milliseconds>(deadline - now_);
+  const auto left = std::chrono::ceil<milliseconds>(deadline - sessions_.recent());
   if (left.count() < 0) return outcomes_.callbacks().run(std::move(done), {Errc::expired, {}, {}});
   (void)ask(out, std::clamp(left, milliseconds(1), milliseconds(wire::kTimeLeftMsMax)),
             std::move(done));

@@ -27,6 +27,8 @@ class ClientPlane final : private SessionEvents {
   ClientPlane(PlaneSettings settings, ClientPort& port);
 
   void begin(Time now);
+  // Within a pass in which a callback may have taken long. Later timeouts count from here.
+  void look(Time now) { sessions_.look(now); }
   void end();
   [[nodiscard]] Time next_deadline();
 

@@ -132,9 +132,9 @@ std::optional<wire::Message> ClientRouter::resume(const Held& held) {
   wire::Envelope envelope;
   if (wire::next_envelope(rest, envelope) != Errc::ok) return std::nullopt;
   if (held.slot == 0) return envelope.message;
-  if (outcomes_.asks().find(held.slot) == nullptr || held.deadline <= now_) return std::nullopt;
-  envelope.message.time_left_ms =
-      static_cast<std::uint32_t>(std::chrono::ceil<milliseconds>(held.deadline - now_).count());
+  const auto left = std::chrono::ceil<milliseconds>(held.deadline - sessions_.recent());
+  if (outcomes_.asks().find(held.slot) == nullptr || left.count() <= 0) return std::nullopt;
+  envelope.message.time_left_ms = static_cast<std::uint32_t>(left.count());
   outcomes_.wait_for_node(held.slot);
   return envelope.message;
 }

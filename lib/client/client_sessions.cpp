@@ -100,7 +100,7 @@ Errc ClientSessions::commit(Session& session, std::size_t before, wire::Kind kin
     outcome = Errc::overloaded;
   } else {
     session.waiting.push_back(
-        {session.batch.substr(before), kind, ByteLease(session.waiting_bytes, bytes), now_});
+        {session.batch.substr(before), kind, ByteLease(session.waiting_bytes, bytes), recent_});
   }
   session.batch.resize(before);
   return outcome;
@@ -215,7 +215,7 @@ void ClientSessions::pump(Session& session) {
   while (!session.waiting.empty()) {
     Waiting& next = session.waiting.front();
     if (wire::is_counted(next.kind) && !session.credit.covers(next.envelope.size())) return;
-    if (wire::deduct_wait(next.envelope, now_ - next.queued)) {
+    if (wire::deduct_wait(next.envelope, recent_ - next.queued)) {
       const std::size_t before = session.batch.size();
       session.batch.append(next.envelope);
       take(session, before, next.kind);

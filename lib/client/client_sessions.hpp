@@ -75,7 +75,14 @@ class ClientSessions {
   ClientSessions(SessionSettings settings, ClientPort& port, SessionEvents& events)
       : settings_(std::move(settings)), port_(port), events_(events) {}
 
-  void begin(Time now) { now_ = now; }
+  void begin(Time now) {
+    now_ = now;
+    look(now);
+  }
+  // A message's time counts from the latest look. Silence is judged by the start of the pass,
+  // because no socket has been read since.
+  void look(Time now) { recent_ = std::max(recent_, now); }
+  [[nodiscard]] Time recent() const { return recent_; }
   // Somebody outside of callbacks sends: this pass holds nothing back.
   void hurry() { hold_.hurry(); }
   // Starts a session with the node at `address`, if there is none yet.
@@ -239,7 +246,7 @@ class ClientSessions {
   SessionSettings settings_;
   ClientPort& port_;
   SessionEvents& events_;
-  Time now_{};
+  Time now_{}, recent_{};
   bool accepted_ = false;
   std::map<std::uint64_t, Session> sessions_;  // by peer number
   std::map<NodeKey, Session*> by_node_;        // ready ones, one per node

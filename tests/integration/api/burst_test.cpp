@@ -99,6 +99,20 @@ TEST_F(Burst, AnAskThatExpiresBehindASlowCallbackIsNotSent) {
   EXPECT_EQ(counter.ask<std::uint64_t>("get", Get{}, 60s).value(), 0U);
 }
 
+TEST_F(Burst, AnAskOfASlowCallbackHasItsWholeTimeout) {
+  second_.wait_ready(20s, 2).check();
+  auto client = shardbus::Client::connect({.nodes = {second_.listen_address()}}).value();
+  const shardbus::EntityRef counter = client.entity("counter", "c");
+  std::promise<shardbus::Errc> outcome;
+  counter.ask<std::uint64_t>("get", Get{}, 60s, [&](const auto& /*total*/) {
+    std::this_thread::sleep_for(2200ms);  // work that takes longer than the next timeout
+    counter.ask<void>("add", Add{1}, 2s, [&](const auto& done) {
+      outcome.set_value(done ? shardbus::Errc::ok : done.error().code());
+    });
+  });
+  EXPECT_EQ(outcome.get_future().get(), shardbus::Errc::ok);
+}
+
 // Of 3,000 tells right before the end of a client often a third arrived.
 TEST_F(Burst, AClientThatEndsHasSentWhatItTold) {
   constexpr std::uint64_t kTells = 3000;

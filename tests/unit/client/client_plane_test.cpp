@@ -755,6 +755,20 @@ TEST_P(ClientPlaneTest, TheWaitForCreditCountsAgainstAnAsksTime) {
   EXPECT_TRUE(flushed(point));
 }
 
+TEST_P(ClientPlaneTest, TheWorkOfACallbackIsNoWaitOfItsAsk) {
+  greet("a", a_, 0);
+  if (smart_) table(a_.key, 1);
+  int endings = 0;
+  pass([&] {
+    plane_.look(now_ + 3s);
+    plane_.ask({"cart", "x", "late", {}}, 2s, [&](const ReplyView&) { ++endings; });
+  });
+  advance(3500ms);
+  receive("a", wire::Credit{10, 1U << 30});
+  EXPECT_THAT(times_left("a"), ElementsAre(1500));
+  EXPECT_EQ(endings, 0);
+}
+
 TEST_P(ClientPlaneTest, TheWaitForASessionCountsAgainstAnAsksTime) {
   ask("waits", 10s);
   advance(3s);
