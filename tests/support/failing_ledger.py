@@ -57,6 +57,9 @@ def parked_ledger(ids: list[str | bytes], *flags: object) -> Iterator[tuple[Any,
         cluster.worker(node, [Account])
         worker = cluster.worker(node, [Ledger])
         cluster.wait(types=["account", "ledger"])
+        # The first sweep would make a source count all its events again, until its next attempt.
+        wait_until(lambda: [row["state"] for row in node.admin("subscriptions")] == ["running"],
+                   "the subscription has started")
         for one in ids:
             worker.entity("account", one).ask("pay", [1, -2, 3], PATIENCE)
         wait_for_parked(node, len(ids))
