@@ -60,4 +60,14 @@ void StoreLink::observe_clock(std::uint32_t database, Time sent, std::int64_t no
   offset_ = std::max(lowest, std::min(offset_, highest));
 }
 
+// A slow answer alone would put it far too early. An estimate that the answer contradicts is from
+// before the clock was set back.
+std::int64_t StoreLink::past_time(Time time, Time sent, std::int64_t now_ms) const {
+  const std::int64_t lowest = now_ms - (context_.app_now() - time) / milliseconds(1);
+  if (clock_source_ != 0) return lowest;
+  const std::int64_t highest = now_ms - (sent - time) / milliseconds(1);
+  const std::int64_t estimate = store_time(time) - 1;  // the offset may be that much too high
+  return estimate <= highest ? std::max(lowest, estimate) : lowest;
+}
+
 }  // namespace shardbus::runtime

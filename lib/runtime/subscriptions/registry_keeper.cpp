@@ -151,18 +151,18 @@ void RegistryKeeper::review_releases() {
 void RegistryKeeper::review_servers() {
   servers_ = parts_.servers();
   for (const DatabaseServer& one : servers_) fence_.raise(one.database, one.timeline);
-  has_news_ = with_own_news(0) != registry_;
+  has_news_ = with_own_news(parts_.context.app_now(), 0) != registry_;
   if (!has_news_ && !registry_.all().empty()) stored_servers_ = servers_;
 }
 
 // A member before 0.4.0 writes events without marks. No sweep ends while there is one.
-Registry RegistryKeeper::with_own_news(std::int64_t now_ms) const {
+Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
   Registry next = registry_;
   for (const auto& [key, one] : declared_) {
     // A test may have written in this very millisecond, and its later events have marks.
-    const std::int64_t age_ms = (parts_.context.app_now() - one.since) / milliseconds(1) -
-                                (parts_.context.config.test != nullptr ? 1 : 0);
-    if (!one.here || next.declare(key.first, key.second, one.spec, now_ms - age_ms)) continue;
+    const std::int64_t since_ms = parts_.link.past_time(one.since, sent, now_ms) +
+                                  (parts_.context.config.test != nullptr ? 1 : 0);
+    if (!one.here || next.declare(key.first, key.second, one.spec, since_ms)) continue;
     parts_.context.listener->log(LogLevel::error, "subscription.stalled",
                                  "receiver=" + key.first + " source=" + key.second +
                                      " error=the cluster has had 1023 subscriptions; reuse one");
@@ -228,12 +228,12 @@ void RegistryKeeper::write() {
     bool outdated = false;
   };
   const auto attempt = std::make_shared<Attempt>();
-  auto make = [this, attempt](std::int64_t now_ms,
-                              std::uint64_t timeline) -> runtime::DocumentStore::Writes {
+  auto make = [this, attempt, sent = parts_.context.app_now()](
+                  std::int64_t now_ms, std::uint64_t timeline) -> runtime::DocumentStore::Writes {
     // What was read before a failover may be lost, although its revision is the same.
     attempt->outdated = std::exchange(timeline_, timeline) != timeline;
     if (attempt->outdated) return {};
-    attempt->next = with_own_news(now_ms);
+    attempt->next = with_own_news(sent, now_ms);
     for (Change& one : std::exchange(edits_, {})) {
       const Status valid = one.edit(attempt->next, now_ms);
       valid ? attempt->changes.push_back(std::move(one)) : one.done(valid);

@@ -65,7 +65,7 @@ class RegistryKeeper {
   }
   void review_releases();
   void review_servers();
-  [[nodiscard]] Registry with_own_news(std::int64_t now_ms) const;
+  [[nodiscard]] Registry with_own_news(Time sent, std::int64_t now_ms) const;
   void confirm_unused();
   void read();
   void on_read(const runtime::DocumentStore::Loaded& loaded);
