@@ -25,11 +25,11 @@ def open_panel(browser: Browser, node: Any) -> None:
     browser.find("nav [href='#subscriptions']").click()
 
 
-def paste(node: Any, command: str) -> None:
+def paste(node: Any, command: str, ending: str = " for ledger") -> None:
     done = subprocess.run(["/bin/bash", "-c", command], stdin=subprocess.DEVNULL, text=True,
                           env=environment(PATH=str(BIN), SHARDBUS_NODE=node.address),
                           capture_output=True, timeout=PATIENCE, check=False)
-    assert done.returncode == 0 and done.stdout.endswith(" for ledger\n"), done
+    assert done.returncode == 0 and done.stdout.endswith(ending + "\n"), done
 
 
 def test_parked_sources_stay_text_and_their_commands_work(browser: Browser, tmp_path: Path) -> None:
@@ -135,11 +135,13 @@ def test_a_pause_and_a_missing_receiver_are_shown(browser: Browser, tmp_path: Pa
     with parked_ledger(ids, *token_flags(tmp_path)) as (node, worker):
         open_panel(browser, node)
         browser.wait_for_text("#parked", "Parked sources (20 of 21)")
-        paste(node, browser.wait_for_row("#subscriptions", State="running")["Pause or resume"])
+        row = browser.wait_for_row("#subscriptions", State="running")
+        whole = " the subscription of ledger to account"
+        paste(node, row["Pause or resume"], whole)
         browser.wait_for_text("#notices", "The subscription of ledger to account is paused.")
         row = browser.wait_for_row("#subscriptions", State="paused")
-        paste(node, row["Pause or resume"])
-        paste(node, row["Deliver all again"] + " --yes")
+        paste(node, row["Pause or resume"], whole)
+        paste(node, row["Deliver all again"] + " --yes", whole)
         worker.stop()
         browser.wait_for_row("#subscriptions", State="no_receiver")
         browser.wait_for_text("#notices", "cannot deliver (no running release declares it)")
