@@ -1,6 +1,7 @@
 """A handler's ask waits for the commit of earlier handlers, and that time counts as its own."""
 
 import threading
+import time
 
 import shardbus
 from cluster import Cluster
@@ -40,7 +41,7 @@ class Supplier:
 def test_one_that_times_out_meanwhile_does_not_start_after_the_commit(database):
     with Cluster("--store", database.url, "--store-timeout=5m", "--lease-time=10m") as site:
         (node,) = site.start("a")
-        site.worker(node, [Buyer, Supplier])
+        worker = site.worker(node, [Buyer, Supplier])
         site.wait(types=["buyer", "supplier"])
         buyer = node.client.entity("buyer", "b")
         assert buyer.ask("order", {"item": "first", "timeout": PATIENCE}, PATIENCE) == ["first"]
@@ -49,6 +50,9 @@ def test_one_that_times_out_meanwhile_does_not_start_after_the_commit(database):
             buyer.tell("note", "not committed yet")
             late = buyer.ask_future("order", {"item": "late", "timeout": 0.5}, PATIENCE)
             assert GAVE_UP.wait(PATIENCE)
+            # The node counts the timeout from when it reads the ask, which this call follows.
+            worker.entity("$node", "").ask("status", None, PATIENCE)
+            time.sleep(0.5)
         finally:
             database.server.resume()
         assert late.result() == []

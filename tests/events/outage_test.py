@@ -76,6 +76,7 @@ def test_events_arrive_from_a_node_that_wrote_only_during_the_outage(server):
         assert site.received("bob") == [1]
         b = site.add("b")
         site.wait()
+        b.ctl_json("subscriptions")  # so it has read the list
         site.allow_first(False)
         site.move_ann("b")
         assert b.ask("counter", "ann", "add", {"amount": 1}) == 1

@@ -222,6 +222,7 @@ def test_a_wait_for_a_misspelt_source_says_that_it_has_no_host(node):
         await_row(node, "misled", state="no_source")
         waited = node.ctl("--timeout", "2s", "subscriptions", "wait", "misled", "rom")
     assert waited.returncode != 0 and "start a host for the type rom" in waited.stderr
+    await_row(node, "misled", state="no_receiver")
     operate(node, "remove", "misled", "rom", "--yes")
 
 

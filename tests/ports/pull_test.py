@@ -149,7 +149,9 @@ def test_a_paused_sender_with_heartbeats_may_reset_its_connection(cluster):
         raw.sendall(GREETING + frame(4, b"\x05READY\x0bSocket-Type\0\0\0\x04PUSH"))
         with raw.makefile("rb") as answer:
             assert answer.read(92).endswith(b"PULL")
+        node.pause()  # or it could stop reading after a first, smaller segment
         raw.sendall(message * 3000)
+        node.resume()
         wait_until(lambda: node.counter("pull_waiting") > 1000)
         raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     assert node.stop() == 0
