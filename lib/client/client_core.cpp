@@ -153,7 +153,8 @@ Status ClientCore::tell(const Outgoing& message) {
   if (stopped_.load()) return fork_.stopped_error();
   if (!told_.load(std::memory_order_relaxed)) told_ = true;
   Status refusal;
-  const auto tell = [&] {
+  const auto tell = [&, in_callback = inside_callback()] {
+    if (in_callback) plane_.look(transport::now());
     const Errc outcome = plane_.tell(message);
     if (outcome != Errc::ok)
       refusal = {outcome, std::string(plane_.outcomes().reason_of(outcome, message.type))};

@@ -58,7 +58,7 @@ Errc ClientPlane::tell(const Outgoing& out) {
   if (stopped_) return Errc::stopped;
   if (!outcomes_.callbacks().running()) sessions_.hurry();
   wire::Message message = wire::message_of(out, wire::Kind::tell, wire::kFlagGreeted);
-  return router_.submit(message, 0, now_ + ClientRouter::kTellPatience);
+  return router_.submit(message, 0, sessions_.recent() + ClientRouter::kTellPatience);
 }
 
 bool ClientPlane::take_tell(const Outgoing& message) {

@@ -182,7 +182,8 @@ void ClientRouter::put_back(const std::vector<std::string>& unsent) {
     if (wire::next_envelope(rest, envelope) != Errc::ok) continue;
     // A fence is not needed any more: the loss of its way opens the route.
     if (envelope.kind != wire::Kind::tell && envelope.kind != wire::Kind::ask) continue;
-    Held held{*item, slot_of(envelope.message.correlation.opaque), now_ + kTellPatience};
+    Held held{*item, slot_of(envelope.message.correlation.opaque),
+              sessions_.recent() + kTellPatience};
     if (held.slot != 0) {
       CallOutcomes::Asks::Ask* ask = outcomes_.asks().find(held.slot);
       if (ask == nullptr) continue;

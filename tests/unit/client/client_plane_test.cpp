@@ -646,6 +646,18 @@ TEST_P(ClientPlaneTest, ATellThatNobodyTakesIsCountedAndLogged) {
   EXPECT_THAT(port_.lines.back(), HasSubstr("reason=stopped"));
 }
 
+TEST_P(ClientPlaneTest, TheWorkOfACallbackIsNoWaitOfItsTell) {
+  pass([&] {
+    plane_.look(now_ + 6s);
+    EXPECT_EQ(plane_.tell({"cart", "x", "late", {}}), Errc::ok);
+  });
+  advance(10s);
+  greet("a", a_);
+  if (smart_) table(a_.key, 1);
+  EXPECT_THAT(sent("a"), testing::Contains("late"));
+  EXPECT_EQ(plane_.outcomes().tells_dropped(), 0U);
+}
+
 TEST_F(SmartClient, TellsWaitBehindAFenceForAsLongAsItsSessionLives) {
   EXPECT_EQ(tell("before"), Errc::ok);
   table(b_.key, 2);
