@@ -5,7 +5,7 @@ import pathlib
 
 import pytest
 import shardbus
-from archives import archive, await_kept, await_row, broken, kept, operate
+from archives import archive, await_kept, await_row, broken, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
 from postgres import Postgres
@@ -74,26 +74,6 @@ def test_a_restored_backup_continues_its_replay(tmp_path, postgres, fresh):
         await_kept(node, "late", "a", [2, "bad", 4] * 2)
         operate(node, "replay", "late", "room", "--yes")
         await_kept(node, "late", "a", [2, "bad", 4] * 3)
-
-
-def test_now_does_not_reach_back_by_a_slow_write_of_the_list(postgres):
-    url = postgres.new_database()
-    with serving(url) as node:
-        room = node.client.entity("room", "a")
-        post(room, "unwanted")
-        postgres.sql("""
-            CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-              PERFORM pg_sleep(1.5) FROM shardbus.types
-              WHERE type = NEW.type AND name = '$subscriptions';
-              RETURN NULL;
-            END $$;
-            CREATE TRIGGER linger AFTER UPDATE ON shardbus.leases FOR EACH ROW
-            WHEN (NEW.epoch > OLD.epoch) EXECUTE FUNCTION linger();
-            SELECT pg_sleep(0.5);  -- the age of the event""", url)
-        with shardbus.Worker(node.address, [Late]):
-            post(room, "wanted")
-            operate(node, "wait", "late", "room")
-            assert kept(node, "late", "a") == ["wanted"]
 
 
 def test_a_refused_row_parks_only_its_own_source(postgres):

@@ -66,12 +66,14 @@ struct BacklogQuery {
   std::optional<std::string> from_name{};
 };
 
-// The running server on which a node has last reached a database. All are 0 until it has.
+// The running server on which a node has last reached a database. Until it has, it knows only the
+// number.
 struct DatabaseServer {
   friend bool operator==(const DatabaseServer&, const DatabaseServer&) = default;
 
   std::uint64_t database = 0, timeline = 0;  // see store::Timeline
-  std::uint64_t run = 0;  // changes with a restart, a failover or a restore; see ServerMark
+  std::uint64_t run = 0;     // changes with a restart, a failover or a restore; see ServerMark
+  std::uint32_t number = 0;  // in the directory
 };
 
 // A second base of each built-in Store. Threads and callbacks are as for that.

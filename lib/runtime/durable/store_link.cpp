@@ -49,24 +49,30 @@ void StoreLink::renew(std::uint32_t database, std::vector<store::Fence> fences,
                                   then(database, std::move(answered)));
 }
 
-// The offset moves only as far as it must, so a slow call does not disturb a good estimate. It
-// follows one database, or it would jump between their clocks.
+// An offset moves only as far as it must, so a slow call does not disturb a good estimate. The
+// store's time follows one database, or it would jump between their clocks.
 void StoreLink::observe_clock(std::uint32_t database, Time sent, std::int64_t now_ms) {
   unconfirmed_.erase(database);
-  if (database > clock_source_ || context_.config.test != nullptr) return;
-  clock_source_ = database;
+  if (context_.config.test != nullptr) return;
   const Duration lowest = milliseconds(now_ms) - context_.config.clock().time_since_epoch();
   const Duration highest = milliseconds(now_ms + 1) - sent.time_since_epoch();
-  offset_ = std::max(lowest, std::min(offset_, highest));
+  const auto adjust = [&](Duration& offset) {
+    offset = std::max(lowest, std::min(offset, highest));
+  };
+  adjust(offsets_.try_emplace(database, lowest).first->second);
+  if (database == offsets_.begin()->first) adjust(offset_);
 }
 
 // A slow answer alone would put it far too early. An estimate that the answer contradicts is from
 // before the clock was set back.
-std::int64_t StoreLink::past_time(Time time, Time sent, std::int64_t now_ms) const {
+std::int64_t StoreLink::past_time(std::uint32_t database, Time time, Time sent,
+                                  std::int64_t now_ms) const {
   const std::int64_t lowest = now_ms - (context_.app_now() - time) / milliseconds(1);
-  if (clock_source_ != 0) return lowest;
+  const auto offset = offsets_.find(database);
+  if (offset == offsets_.end()) return lowest;
   const std::int64_t highest = now_ms - (sent - time) / milliseconds(1);
-  const std::int64_t estimate = store_time(time) - 1;  // the offset may be that much too high
+  // The offset may be a millisecond too high.
+  const std::int64_t estimate = (time.time_since_epoch() + offset->second) / milliseconds(1) - 1;
   return estimate <= highest ? std::max(lowest, estimate) : lowest;
 }
 

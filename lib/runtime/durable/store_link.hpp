@@ -78,9 +78,10 @@ class StoreLink {
   [[nodiscard]] std::int64_t due_time(Time time) const {
     return store_time(time) + (context_.config.test == nullptr ? 1 : 0);
   }
-  // What the first database's clock showed at `time`, or somewhat less. It has shown `now_ms` at
-  // some point since `sent`.
-  [[nodiscard]] std::int64_t past_time(Time time, Time sent, std::int64_t now_ms) const;
+  // What the database's clock showed at `time`, or somewhat less. It has shown `now_ms` at some
+  // point since `sent`.
+  [[nodiscard]] std::int64_t past_time(std::uint32_t database, Time time, Time sent,
+                                       std::int64_t now_ms) const;
 
  private:
   struct Outage {
@@ -96,8 +97,8 @@ class StoreLink {
   DatabaseSet* const databases_;
   std::map<std::uint32_t, Outage> outages_;
   std::map<std::uint32_t, Time> unconfirmed_;  // since when
-  std::uint32_t clock_source_ = UINT32_MAX;
-  Duration offset_ = Duration::min();
+  std::map<std::uint32_t, Duration> offsets_;  // of each database's clock
+  Duration offset_ = Duration::min();          // of the store's time
 };
 
 }  // namespace shardbus::runtime

@@ -106,9 +106,20 @@ bool RegistryKeeper::has_work() const {
   return reads_.demanded > reads_.succeeded || has_news_ || !refreshes_.empty() || !edits_.empty();
 }
 
+// Those of the new subscriptions. Until the first read, no node knows which are new.
+Time RegistryKeeper::starts_known_at() const {
+  Time latest{};
+  for (const auto& [key, one] : declared_) {
+    const Subscription* const stored = registry_.find(key.first, key.second);
+    if (reads_.succeeded > 0 && (stored == nullptr || stored->removed))
+      latest = std::max(latest, one.start.known_at());
+  }
+  return latest;
+}
+
 Time RegistryKeeper::next_deadline() const {
   if (store_.busy()) return kNever;
-  return has_work() ? not_before_ : next_poll_;
+  return has_work() ? std::max(not_before_, starts_known_at()) : next_poll_;
 }
 
 void RegistryKeeper::step() {
@@ -130,9 +141,8 @@ void RegistryKeeper::review_releases() {
       for (const auto& [source, spec] : one.description->subscriptions) {
         if (!releases.runs(one.description->digest)) continue;
         const auto known = declared_.find({type, source});
-        const Time since =
-            known == declared_.end() ? parts_.context.app_now() : known->second.since;
-        found[{type, source}] = {spec, since, releases.is_hosted()};
+        const StartTime start = known == declared_.end() ? StartTime(parts_) : known->second.start;
+        found.insert_or_assign({type, source}, Declared{spec, start, releases.is_hosted()});
       }
     }
   }
@@ -140,7 +150,8 @@ void RegistryKeeper::review_releases() {
   declared_ = std::move(found);
   ++changes_;
   reads_.demanded = reads_.begun + 1;
-  for (const auto& [key, one] : declared_) {
+  for (auto& [key, one] : declared_) {
+    if (one.here && one.spec.after == SubscriptionSpec::After::now) one.start.read_clocks();
     if (!one.here || registry_.find(key.first, key.second) != nullptr) continue;
     has_news_ = true;
     for (DurableShard* const shard : parts_.source_shards(key.second))
@@ -160,8 +171,8 @@ Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
   Registry next = registry_;
   for (const auto& [key, one] : declared_) {
     // A test may have written in this very millisecond, and its later events have marks.
-    const std::int64_t since_ms = parts_.link.past_time(one.since, sent, now_ms) +
-                                  (parts_.context.config.test != nullptr ? 1 : 0);
+    const std::int64_t since_ms =
+        one.start.earliest_ms(sent, now_ms) + (parts_.context.config.test != nullptr ? 1 : 0);
     if (!one.here || next.declare(key.first, key.second, one.spec, since_ms)) continue;
     parts_.context.listener->log(LogLevel::error, "subscription.stalled",
                                  "receiver=" + key.first + " source=" + key.second +
@@ -199,6 +210,7 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
     // Even if this node knew the list, the shard's previous owner may not have.
     owes_sweeps_ |= std::exchange(served_unread_, false) && !read->all().empty();
     adopt(std::move(*read));
+    if (starts_known_at() > parts_.context.now) return;  // it has news, so it reads again then
     if (has_news_ || !edits_.empty()) return write();
     failure_ = {};
     return;

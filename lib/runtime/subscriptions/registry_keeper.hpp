@@ -3,7 +3,7 @@
 
 #include "core/subscription/timeline_fence.hpp"
 #include "runtime/durable/document_store.hpp"
-#include "runtime/subscriptions/parts.hpp"
+#include "runtime/subscriptions/start_time.hpp"
 
 namespace shardbus::subscription {
 
@@ -51,7 +51,7 @@ class RegistryKeeper {
   using Key = std::pair<std::string, std::string>;  // receiver and source
   struct Declared {
     SubscriptionSpec spec;
-    Time since;
+    StartTime start;
     bool here = false;  // this node hosts the receiver, so it stores the declaration
   };
   struct Change {
@@ -63,6 +63,7 @@ class RegistryKeeper {
   [[nodiscard]] bool has_read_as_member() const {
     return reads_.at_join != 0 && reads_.succeeded >= reads_.at_join;
   }
+  [[nodiscard]] Time starts_known_at() const;
   void review_releases();
   void review_servers();
   [[nodiscard]] Registry with_own_news(Time sent, std::int64_t now_ms) const;

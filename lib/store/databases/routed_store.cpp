@@ -309,12 +309,12 @@ class RoutedStore final : public Store,
   [[nodiscard]] std::vector<DatabaseServer> servers() const override {
     std::vector<DatabaseServer> all;
     for (const std::uint32_t number : pools().numbers()) {
-      DatabaseServer& server = all.emplace_back();
+      DatabaseServer& server = all.emplace_back(DatabaseServer{.number = number});
       const std::shared_ptr<SessionStore> pool = pools().at(number);
       const auto opened = std::dynamic_pointer_cast<ServerWitness>(pool);
       if (opened == nullptr) continue;
       for (const ServerMark& mark : opened->own_servers())
-        server = {mark.database, pool->timeline().number, mark.run};
+        server = {mark.database, pool->timeline().number, mark.run, number};
     }
     if (all.size() == 1) all.clear();
     return all;

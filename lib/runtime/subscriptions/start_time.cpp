@@ -1,0 +1,47 @@
+#include "runtime/subscriptions/start_time.hpp"
+
+namespace shardbus::subscription {
+
+void StartTime::read_clocks() {
+  if (readings_ != nullptr) return;
+  readings_ = std::make_shared<Readings>();
+  readings_->silent_at = parts_->context.now + parts_->link.patience();
+  read_clock(0);
+  for (const DatabaseServer& one : parts_->servers()) {
+    if (one.number != 0) read_clock(one.number);
+  }
+}
+
+// A renewal of no leases only gives the time, and does not wait behind commits.
+void StartTime::read_clock(std::uint32_t database) {
+  runtime::StoreLink& link = parts_->link;
+  auto answered = [&link, database, readings = readings_, attached = attached_,
+                   sent = parts_->context.app_now()](const auto& result) {
+    --readings->open;
+    if (result)
+      readings->attached_ms[database] = link.past_time(database, attached, sent, result->now_ms);
+  };
+  ++readings_->open;
+  link.database(database)->renew(parts_->context.config.store.lease_time, {},
+                                 link.completions()->into_pass(std::move(answered)));
+}
+
+Time StartTime::known_at() const {
+  return readings_ != nullptr && readings_->open > 0 ? readings_->silent_at : Time();
+}
+
+// A slow answer alone would put it far too early, so the first reading stands unless the clock has
+// been set back since.
+std::int64_t StartTime::earliest_ms(Time sent, std::int64_t now_ms) const {
+  const std::int64_t lowest = now_ms - (parts_->context.app_now() - attached_) / milliseconds(1);
+  const std::int64_t highest = now_ms - (sent - attached_) / milliseconds(1);
+  if (readings_ == nullptr) return lowest;
+  const auto first = readings_->attached_ms.find(0);
+  const bool stands = first != readings_->attached_ms.end() && first->second <= highest;
+  std::int64_t earliest = stands ? first->second : lowest;
+  for (const auto& [database, time_ms] : readings_->attached_ms)
+    earliest = std::min(earliest, time_ms);
+  return earliest;
+}
+
+}  // namespace shardbus::subscription

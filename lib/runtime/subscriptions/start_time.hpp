@@ -1,0 +1,36 @@
+// When a subscription's first host attached, by the clocks that stamp the events.
+#pragma once
+
+#include "runtime/subscriptions/parts.hpp"
+
+namespace shardbus::subscription {
+
+// Other nodes write events without marks until they have read the list, and only their times tell
+// those from earlier ones. So this errs early: an event too many is better than one that is lost.
+class StartTime {
+ public:
+  // The host has attached just now.
+  explicit StartTime(const Parts& parts) : parts_(&parts), attached_(parts.context.app_now()) {}
+
+  // Asks each database for its time. Further calls do nothing.
+  void read_clocks();
+  // From then on, each of those has answered or counts as silent.
+  [[nodiscard]] Time known_at() const;
+  // By the clock that is furthest behind. The first database has shown `now_ms` since `sent`.
+  [[nodiscard]] std::int64_t earliest_ms(Time sent, std::int64_t now_ms) const;
+
+ private:
+  struct Readings {
+    std::map<std::uint32_t, std::int64_t> attached_ms{};  // by database
+    std::size_t open = 0;
+    Time silent_at{};
+  };
+
+  void read_clock(std::uint32_t database);
+
+  const Parts* parts_;
+  Time attached_;
+  std::shared_ptr<Readings> readings_;  // calls may outlast the declaration
+};
+
+}  // namespace shardbus::subscription
