@@ -6,23 +6,28 @@ import pytest
 import shardbus
 from archives import archive, kept, operate
 from cluster import PATIENT, Cluster
-from rooms import TIMEOUT, Brief, Room, post, serving
+from rooms import TIMEOUT, Brief, Posts, Room, post, serving
 from waiting import wait_until
 
 Late = archive("late", "room", after="now")
 
 
 class Database:
-    """The test sets its clock, and can keep it from granting leases."""
+    """The test sets its clock, and can hold back its answers about leases."""
 
     def __init__(self, postgres, url):
         self.postgres, self.url = postgres, url
         self.sql("""
             BEGIN;
-            CREATE TABLE public.controls AS SELECT 0 AS ahead_ms, '' AS held;
-            CREATE OR REPLACE FUNCTION shardbus.now_ms() RETURNS bigint LANGUAGE sql AS $$
-              SELECT floor(date_part('epoch', clock_timestamp()) * 1000)::bigint + ahead_ms
-              FROM public.controls $$;
+            CREATE TABLE public.controls AS SELECT 0 AS ahead_ms, '' AS held, false AS silent;
+            CREATE OR REPLACE FUNCTION shardbus.now_ms() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
+              WHILE current_query() LIKE 'CALL shardbus.renew(%'
+                    AND (SELECT silent FROM public.controls) LOOP
+                PERFORM pg_sleep(0.01);
+              END LOOP;
+              RETURN floor(date_part('epoch', clock_timestamp()) * 1000)::bigint
+                     + (SELECT ahead_ms FROM public.controls);
+            END $$;
             ALTER PROCEDURE shardbus.acquire_mapped RENAME TO acquire_at_once;
             CREATE PROCEDURE shardbus.acquire_mapped(
               a bigint, b bigint, c bytea, d bigint, e bigint, asked shardbus.mapped_request[],
@@ -45,9 +50,25 @@ class Database:
         """`types` is a pattern for LIKE."""
         self.sql(f"UPDATE public.controls SET held = '{types}'")
 
+    @contextlib.contextmanager
+    def silent(self):
+        """Renewals wait, and with them the requests for the time."""
+        self.sql("UPDATE public.controls SET silent = true")
+        try:
+            yield
+        finally:
+            self.sql("UPDATE public.controls SET silent = false")
+
     def await_held_call(self):
         wait_until(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep' "
                                     "AND datname = current_database()"), "a call waits", TIMEOUT)
+
+    def await_list_written(self):
+        """Until the lease of the list has been taken and given back."""
+        wait_until(lambda: self.sql("""
+            SELECT epoch FROM shardbus.leases JOIN shardbus.types USING (type)
+            WHERE name = '$subscriptions' AND epoch > 0 AND expires_ms < shardbus.now_ms()"""),
+                   "the write of the list has ended", TIMEOUT)
 
 
 class Pair:
@@ -62,6 +83,7 @@ class Pair:
         cluster.wait(types=["room", "brief"])
         post(self.node.client.entity("brief", "a"), "its lease shows this node the clock")
         self.room = other.client.entity("room", "a")
+        post(self.room)  # it gets its lease before a test holds any back
         self.first = Database(postgres, url)
 
     @contextlib.contextmanager
@@ -77,7 +99,8 @@ class Pair:
         postgres = self.first.postgres
         url = postgres.new_database()
         self.order("add", "second", url.replace(f":{postgres.password}", ""))
-        return url
+        self.node.daemon.wait_for_line("database=second")
+        return Database(postgres, url)
 
     def order(self, *words):
         wait_until(lambda: self.node.ctl("store", *words, "--store", self.first.url)
@@ -91,8 +114,9 @@ class Pair:
 def fixture_pair(postgres, monkeypatch, request):
     monkeypatch.setenv("PGPASSWORD", postgres.password)
     url = postgres.new_database()
-    lease_time = getattr(request, "param", "60s")  # leases outlast the steps of the clocks
-    with Cluster(*PATIENT, "--store", url, "--lease-time", lease_time) as cluster:
+    # A database counts as silent after a quarter of the lease time.
+    times = ("--lease-time", getattr(request, "param", "600s"), "--store-timeout", "600s")
+    with Cluster(*PATIENT, "--store", url, *times) as cluster:
         yield Pair(cluster, postgres, url)
 
 
@@ -116,10 +140,9 @@ def test_now_does_not_reach_back_by_a_slow_write_of_the_list(postgres):
             assert kept(node, "late", "a") == ["wanted"]
 
 
-def test_a_database_whose_clock_is_behind_loses_no_event(pair, postgres):
-    url = pair.add_database()
+def test_a_database_whose_clock_is_behind_loses_no_event(pair):
+    second = pair.add_database()
     pair.order("move", "room", "--to", "second")
-    second = Database(postgres, url)
     second.step(-15_000)
     post(pair.room, "unwanted")
     second.step(5_000)
@@ -143,11 +166,40 @@ def test_a_clock_that_jumps_ahead_before_the_list_is_stored_loses_no_event(pair)
     assert pair.delivered() == ["wanted"]
 
 
-@pytest.mark.parametrize("pair", ["5s"], indirect=True)
-def test_a_database_that_does_not_tell_its_time_does_not_keep_a_subscription_back(pair, postgres):
-    url = pair.add_database()
-    pair.node.daemon.wait_for_line("database=second")
-    with postgres.transaction("LOCK TABLE shardbus.writers", url):
+def test_another_write_of_the_list_does_not_store_the_start_too_soon(pair):
+    second = pair.add_database()
+    pair.order("move", "room", "--to", "second")
+    second.step(-10_000)
+    post(pair.room)
+    pair.first.hold_leases("$subscriptions")
+    pair.cluster.worker(pair.node, [archive("copy", "brief")])
+    pair.first.await_held_call()
+    with second.silent():
         pair.cluster.worker(pair.node, [Late])
-        # The sweep needs both databases, so only an event with a mark can begin the delivery.
+        second.await_held_call()
+        post(pair.room, "wanted")
+        pair.first.hold_leases("")
+        pair.first.await_list_written()
+    operate(pair.node, "wait", "late", "room")
+    assert pair.delivered() == ["wanted"]
+
+
+def test_other_types_do_not_wait_for_the_clocks(pair):
+    @shardbus.define("other", shards=1)
+    class Other(Posts):
+        pass
+
+    second = pair.add_database()
+    with second.silent():
+        pair.cluster.worker(pair.node, [Late])
+        second.await_held_call()
+        pair.cluster.worker(pair.node, [Other])
+        assert post(pair.node.client.entity("other", "a"), "served") == 1
+
+
+@pytest.mark.parametrize("pair", ["8s"], indirect=True)
+def test_a_subscription_begins_without_the_clock_of_a_silent_database(pair):
+    with pair.add_database().silent():
+        pair.cluster.worker(pair.node, [Late])
+        # A sweep may need both databases, but an event with a mark needs none.
         wait_until(lambda: post(pair.room, "wanted") and pair.delivered(), "it has begun", TIMEOUT)

@@ -67,7 +67,8 @@ void StoreLink::observe_clock(std::uint32_t database, Time sent, std::int64_t no
 // before the clock was set back.
 std::int64_t StoreLink::past_time(std::uint32_t database, Time time, Time sent,
                                   std::int64_t now_ms) const {
-  const std::int64_t lowest = now_ms - (context_.app_now() - time) / milliseconds(1);
+  const Time received = context_.app_time(context_.exact_time());
+  const std::int64_t lowest = now_ms - (received - time) / milliseconds(1);
   const auto offset = offsets_.find(database);
   if (offset == offsets_.end()) return lowest;
   const std::int64_t highest = now_ms - (sent - time) / milliseconds(1);

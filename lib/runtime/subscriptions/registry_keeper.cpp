@@ -102,23 +102,19 @@ void RegistryKeeper::change(Edit edit, Done done) {
   edits_.push_back({std::move(edit), std::move(done)});
 }
 
-bool RegistryKeeper::has_work() const {
-  return reads_.demanded > reads_.succeeded || has_news_ || !refreshes_.empty() || !edits_.empty();
-}
-
-// Those of the new subscriptions. Until the first read, no node knows which are new.
+// Those of the new subscriptions. Nothing is written before, because a start is stored for good.
 Time RegistryKeeper::starts_known_at() const {
   Time latest{};
   for (const auto& [key, one] : declared_) {
     const Subscription* const stored = registry_.find(key.first, key.second);
-    if (reads_.succeeded > 0 && (stored == nullptr || stored->removed))
-      latest = std::max(latest, one.start.known_at());
+    if (stored == nullptr || stored->removed) latest = std::max(latest, one.start.known_at());
   }
   return latest;
 }
 
 Time RegistryKeeper::next_deadline() const {
   if (store_.busy()) return kNever;
+  if (awaits_read()) return not_before_;
   return has_work() ? std::max(not_before_, starts_known_at()) : next_poll_;
 }
 
@@ -244,6 +240,7 @@ void RegistryKeeper::write() {
                   std::int64_t now_ms, std::uint64_t timeline) -> runtime::DocumentStore::Writes {
     // What was read before a failover may be lost, although its revision is the same.
     attempt->outdated = std::exchange(timeline_, timeline) != timeline;
+    attempt->outdated |= starts_known_at() > parts_.context.now;  // a host has attached meanwhile
     if (attempt->outdated) return {};
     attempt->next = with_own_news(sent, now_ms);
     for (Change& one : std::exchange(edits_, {})) {

@@ -59,7 +59,10 @@ class RegistryKeeper {
     Done done;
   };
 
-  [[nodiscard]] bool has_work() const;
+  [[nodiscard]] bool awaits_read() const {
+    return reads_.demanded > reads_.succeeded || !refreshes_.empty();
+  }
+  [[nodiscard]] bool has_work() const { return awaits_read() || has_news_ || !edits_.empty(); }
   [[nodiscard]] bool has_read_as_member() const {
     return reads_.at_join != 0 && reads_.succeeded >= reads_.at_join;
   }

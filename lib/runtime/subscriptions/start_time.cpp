@@ -33,7 +33,8 @@ Time StartTime::known_at() const {
 // A slow answer alone would put it far too early, so the first reading stands unless the clock has
 // been set back since.
 std::int64_t StartTime::earliest_ms(Time sent, std::int64_t now_ms) const {
-  const std::int64_t lowest = now_ms - (parts_->context.app_now() - attached_) / milliseconds(1);
+  const Time received = parts_->context.app_time(parts_->context.exact_time());
+  const std::int64_t lowest = now_ms - (received - attached_) / milliseconds(1);
   const std::int64_t highest = now_ms - (sent - attached_) / milliseconds(1);
   if (readings_ == nullptr) return lowest;
   const auto first = readings_->attached_ms.find(0);
