@@ -24,7 +24,7 @@ class Total:
 def post_to_each(node, rooms):
     async def post_some(bus, left):
         for room in left:
-            await bus.entity("room", str(room)).ask("post", {"texts": ["x"]})
+            await bus.entity("room", str(room)).ask("post", {"texts": ["x"]}, TIMEOUT)
 
     async def post_all(left):
         async with await shardbus.connect_async(node.address, timeout=TIMEOUT) as bus:
