@@ -250,6 +250,9 @@ shardbus_seeds(lost_map_followed --followers --splits --rollbacks --seed 2041132
 # In this one the last member's final digest is lost, while another leaver waits for it.
 shardbus_seeds(final_digest_lost --rollbacks --seed 580759562973 --seeds 1)
 
+# In this one a new coordinator has last heard of an exiting node before its stop began.
+shardbus_seeds(exit_unheard --subscriptions --splits --rollbacks --seed 876593541337 --seeds 1)
+
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)
   shardbus_command_test(sim ${name} FULL ALONE

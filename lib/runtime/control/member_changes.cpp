@@ -101,8 +101,9 @@ membership::Wishes MemberChanges::wishes() {
     const bool done = member.state == MemberState::leaving && allocator_.core().drained(key);
     if (done) insert(result.drained, key);
     const Digest* const heard = directory_.digest_of(key);
-    // A new coordinator may not have heard the declaration yet.
-    if (heard == nullptr ? key != context_.self : heard->stop.stage != StopStage::none)
+    // A new coordinator may not have heard the declaration yet, or only an earlier digest.
+    const bool has_declared = heard != nullptr && heard->leaving;
+    if (has_declared ? heard->stop.stage != StopStage::none : key != context_.self)
       insert(result.closing, key);
   }
   result.joiners = desk_.joiners();
