@@ -68,7 +68,7 @@ void StoreLink::observe_clock(std::uint32_t database, Time sent, std::int64_t no
 std::int64_t StoreLink::past_time(std::uint32_t database, Time time, Time sent,
                                   std::int64_t now_ms) const {
   const Time received = context_.app_time(context_.exact_time());
-  const std::int64_t lowest = now_ms - (received - time) / milliseconds(1);
+  const std::int64_t lowest = now_ms - std::chrono::ceil<milliseconds>(received - time).count();
   const auto offset = offsets_.find(database);
   if (offset == offsets_.end()) return lowest;
   const std::int64_t highest = now_ms - (sent - time) / milliseconds(1);
