@@ -19,12 +19,18 @@ class Database:
         self.postgres, self.url = postgres, url
         self.sql("""
             BEGIN;
-            CREATE TABLE public.controls AS SELECT 0 AS ahead_ms, '' AS held, false AS silent;
+            CREATE TABLE public.controls AS
+              SELECT 0 AS ahead_ms, '' AS held, '' AS refused, false AS silent, false AS failing;
+            CREATE SEQUENCE public.failures;
             CREATE OR REPLACE FUNCTION shardbus.now_ms() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
               WHILE current_query() LIKE 'CALL shardbus.renew(%'
                     AND (SELECT silent FROM public.controls) LOOP
                 PERFORM pg_sleep(0.01);
               END LOOP;
+              IF current_query() LIKE 'CALL shardbus.renew(%'
+                 AND (SELECT failing FROM public.controls) THEN
+                RAISE 'failure %', nextval('public.failures');
+              END IF;
               RETURN floor(date_part('epoch', clock_timestamp()) * 1000)::bigint
                      + (SELECT ahead_ms FROM public.controls);
             END $$;
@@ -36,6 +42,10 @@ class Database:
                             WHERE type = asked[1].type AND encode(name, 'escape') LIKE held) LOOP
                 PERFORM pg_sleep(0.01);
               END LOOP;
+              IF EXISTS (SELECT FROM public.controls, shardbus.types
+                         WHERE type = asked[1].type AND encode(name, 'escape') = refused) THEN
+                RAISE 'failure %', nextval('public.failures');
+              END IF;
               CALL shardbus.acquire_at_once(a, b, c, d, e, asked, o_now, o_epochs);
             END $$;
             COMMIT""")
@@ -50,6 +60,9 @@ class Database:
         """`types` is a pattern for LIKE."""
         self.sql(f"UPDATE public.controls SET held = '{types}'")
 
+    def refuse_leases(self, name):
+        self.sql(f"UPDATE public.controls SET refused = '{name}'")
+
     @contextlib.contextmanager
     def silent(self):
         """Renewals wait, and with them the requests for the time."""
@@ -58,6 +71,19 @@ class Database:
             yield
         finally:
             self.sql("UPDATE public.controls SET silent = false")
+
+    @contextlib.contextmanager
+    def failing(self):
+        """Renewals fail at once, and with them the requests for the time."""
+        self.sql("UPDATE public.controls SET failing = true")
+        yield
+        self.sql("UPDATE public.controls SET failing = false")
+
+    def failures(self):
+        return int(self.sql("SELECT last_value * is_called::int FROM public.failures")[0][0])
+
+    def await_failures(self, total):
+        wait_until(lambda: self.failures() >= total, "calls have failed", TIMEOUT)
 
     def await_held_call(self):
         wait_until(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep' "
@@ -184,6 +210,38 @@ def test_another_write_of_the_list_does_not_store_the_start_too_soon(pair):
     assert pair.delivered() == ["wanted"]
 
 
+def test_a_database_that_fails_to_tell_its_time_is_asked_again(pair):
+    second = pair.add_database()
+    pair.order("move", "room", "--to", "second")
+    second.step(-10_000)
+    post(pair.room)
+    pair.first.hold_leases("$subscriptions")
+    with second.failing():
+        pair.cluster.worker(pair.node, [Late])
+        second.await_failures(1)
+        post(pair.room, "wanted")
+    pair.first.hold_leases("")
+    operate(pair.node, "wait", "late", "room")
+    assert pair.delivered() == ["wanted"]
+
+
+@pytest.mark.parametrize("pair", ["8s"], indirect=True)
+def test_the_clocks_are_read_after_an_outage_that_outlasts_the_wait(pair):
+    second = pair.add_database()
+    pair.order("move", "room", "--to", "second")
+    second.step(-10_000)
+    post(pair.room)
+    pair.first.refuse_leases("$subscriptions")
+    with second.failing():
+        pair.cluster.worker(pair.node, [Late])
+        post(pair.room, "wanted")
+        pair.first.await_failures(1)  # the node has given up on the second clock
+    pair.first.await_failures(pair.first.failures() + 2)
+    pair.first.refuse_leases("")
+    operate(pair.node, "wait", "late", "room")
+    assert pair.delivered() == ["wanted"]
+
+
 def test_other_types_do_not_wait_for_the_clocks(pair):
     @shardbus.define("other", shards=1)
     class Other(Posts):
@@ -198,8 +256,9 @@ def test_other_types_do_not_wait_for_the_clocks(pair):
 
 
 @pytest.mark.parametrize("pair", ["8s"], indirect=True)
-def test_a_subscription_begins_without_the_clock_of_a_silent_database(pair):
-    with pair.add_database().silent():
+@pytest.mark.parametrize("fault", [Database.silent, Database.failing])
+def test_a_subscription_begins_without_the_clock_of_a_faulty_database(pair, fault):
+    with fault(pair.add_database()):
         pair.cluster.worker(pair.node, [Late])
         # A sweep may need both databases, but an event with a mark needs none.
         wait_until(lambda: post(pair.room, "wanted") and pair.delivered(), "it has begun", TIMEOUT)

@@ -113,6 +113,13 @@ Time RegistryKeeper::starts_known_at() const {
 }
 
 Time RegistryKeeper::next_deadline() const {
+  Time next = next_read();
+  if (!has_news_) return next;
+  for (const auto& [key, one] : declared_) next = std::min(next, one.start.retry_at());
+  return next;
+}
+
+Time RegistryKeeper::next_read() const {
   if (store_.busy()) return kNever;
   if (awaits_read()) return not_before_;
   return has_work() ? std::max(not_before_, starts_known_at()) : next_poll_;
@@ -126,7 +133,10 @@ void RegistryKeeper::step() {
     seen_grants_ = parts_.leases.grants();
     review_servers();
   }
-  if (next_deadline() <= parts_.context.now) read();
+  if (has_news_) {
+    for (auto& [key, one] : declared_) one.start.retry();
+  }
+  if (next_read() <= parts_.context.now) read();
 }
 
 void RegistryKeeper::review_releases() {
@@ -273,6 +283,7 @@ void RegistryKeeper::write() {
 void RegistryKeeper::end_changes(const Status& outcome) {
   failure_ = outcome;
   not_before_ = parts_.context.now + runtime::StoreLink::kRetryDelay;
+  for (auto& [key, one] : declared_) one.start.restart_wait();
   for (const Change& one : std::exchange(edits_, {})) one.done(outcome);
 }
 

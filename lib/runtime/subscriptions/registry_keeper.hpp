@@ -67,6 +67,7 @@ class RegistryKeeper {
     return reads_.at_join != 0 && reads_.succeeded >= reads_.at_join;
   }
   [[nodiscard]] Time starts_known_at() const;
+  [[nodiscard]] Time next_read() const;
   void review_releases();
   void review_servers();
   [[nodiscard]] Registry with_own_news(Time sent, std::int64_t now_ms) const;

@@ -14,7 +14,13 @@ class StartTime {
 
   // Asks each database for its time. Further calls do nothing.
   void read_clocks();
-  // From then on, each of those has answered or counts as silent.
+  // Repeats the calls that have failed, once `retry_at` has come.
+  void retry();
+  [[nodiscard]] Time retry_at() const;
+  // Gives the databases their whole time again, after an outage that kept the start from being
+  // stored.
+  void restart_wait();
+  // From then on, each database has answered or counts as silent.
   [[nodiscard]] Time known_at() const;
   // By the clock that is furthest behind. The first database has shown `now_ms` since `sent`.
   [[nodiscard]] std::int64_t earliest_ms(Time sent, std::int64_t now_ms) const;
@@ -22,8 +28,9 @@ class StartTime {
  private:
   struct Readings {
     std::map<std::uint32_t, std::int64_t> attached_ms{};  // by database
-    std::size_t open = 0;
-    Time silent_at{};
+    std::size_t missing = 0;
+    std::vector<std::uint32_t> failed{};
+    Time retry_at = kNever, silent_at{};
   };
 
   void read_clock(std::uint32_t database);
