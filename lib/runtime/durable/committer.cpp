@@ -110,7 +110,7 @@ std::unique_ptr<Batch> Committer::take(DurableShard& shard) {
 }
 
 bool Committer::has_readers(const Record& record, const store::EntityWrite& write) const {
-  return !write.events.empty() &&
+  return (!write.events.empty() || record.erased) &&
          ((record.positions && parts_.table.subscriptions().sends(record.shard.type())) ||
           parts_.followers.follows(record));
 }
@@ -245,10 +245,10 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed, std::
     --record.uncommitted;
     const store::EntityWrite& write = committed.writes[i];
     record.committed_revision = write.revision;
+    parts_.followers.on_committed(record, write, committed.fence.epoch, time_ms);
     if (const bool keeps = time_ms != 0 && has_readers(record, write); keeps || record.tail)
       parts_.recent.on_committed(record.tail, write, committed.fence.epoch, keeps ? time_ms : 0);
     if (record.positions) parts_.table.subscriptions().on_committed(record);
-    parts_.followers.on_committed(record, write);
     parts_.outbox.on_committed(record, write.outbox);
     const Cell* const cell = batch.shard.entities.cells.find(record.id);
     if (cell == nullptr) {

@@ -1,10 +1,64 @@
 #include "runtime/durable/event_publisher.hpp"
 
+#include <ranges>
+
 #include "runtime/durable/journal_read.hpp"
 
 namespace shardbus::runtime {
+namespace {
 
-void EventPublisher::on_committed(const Record& record, const store::EntityWrite& write) {
+std::size_t memory_of_erased(const ErasedEvents::value_type& one) {
+  constexpr std::size_t kNodeBytes = 32;
+  return kNodeBytes + sizeof one + (one.second ? one.second->data.size() : 0);
+}
+
+// Those of a write that has just been committed. Without its time, an event has no cursor.
+ErasedEvents take_erased(Record& record, std::uint64_t revision, std::uint64_t epoch,
+                         std::int64_t time_ms) {
+  ErasedEvents taken;
+  if (record.erased == nullptr) return taken;
+  while (!record.erased->empty() && record.erased->begin()->first <= revision) {
+    auto one = record.erased->extract(record.erased->begin());
+    if (std::optional<store::Event>& event = one.mapped()) {
+      if (time_ms == 0) continue;
+      event->epoch = epoch;
+      event->time_ms = time_ms;
+    }
+    taken.insert(taken.end(), std::move(one));
+  }
+  if (record.erased->empty()) record.erased.reset();
+  return taken;
+}
+
+void add_recent(ErasedEvents& to, const core::EventTail& tail, std::uint64_t first) {
+  for (const store::Event& event : tail.kept()) {
+    if (event.revision >= first) to.try_emplace(event.revision, event);
+  }
+}
+
+// The store is not asked for what is in memory, because it may have deleted that.
+std::uint64_t last_before(const ErasedEvents& erased, std::uint64_t last) {
+  return erased.empty() ? last : std::min(last, erased.begin()->first - 1);
+}
+
+}  // namespace
+
+void EventPublisher::on_erased(Record& record, const store::EntityWrite& write) const {
+  if (!publishes(record)) return;
+  if (record.erased == nullptr) record.erased = std::make_unique<ErasedEvents>();
+  ErasedEvents& erased = *record.erased;
+  // The events before an earlier erase may still be in the write, for a subscription.
+  const std::uint64_t known = erased.empty() ? 0 : erased.rbegin()->first;
+  for (const store::Event& event : write.events | std::views::reverse) {
+    if (event.revision <= known) break;
+    erased.try_emplace(event.revision, event);
+  }
+  erased.try_emplace(write.revision);
+}
+
+void EventPublisher::on_committed(Record& record, const store::EntityWrite& write,
+                                  std::uint64_t epoch, std::int64_t time_ms) {
+  ErasedEvents erased = take_erased(record, write.revision, epoch, time_ms);
   const DurableShard& shard = record.shard;
   const std::string& type = shard.type();
   if (write.revision == write.expected_revision || !sink_.takes(type)) return;
@@ -25,10 +79,40 @@ void EventPublisher::on_committed(const Record& record, const store::EntityWrite
   Unsent& unsent = entity->second;
   // A database that has lost commits gives out their revisions again.
   if (write.expected_revision < unsent.last) sink_.lose_count();
-  unsent = {unsent.first, std::max(unsent.last, write.revision), shard.number, shard.database,
-            record.tail};
+  unsent = {unsent.first,
+            std::max(unsent.last, write.revision),
+            shard.number,
+            shard.database,
+            record.weak_from_this(),
+            std::move(unsent.erased)};
+  if (!erased.empty() && record.tail != nullptr) add_recent(erased, *record.tail, unsent.first);
+  keep(unsent, std::move(erased));
   if (added) queues_[shard.database].entities.push_back(entity);
   sink_.set_waiting(waiting_.size());
+}
+
+// What does not fit is looked for in the store, and skipped if it is gone.
+void EventPublisher::keep(Unsent& unsent, ErasedEvents events) {
+  const std::size_t bytes_max = context_.config.buffered_bytes / 4;
+  while (!events.empty()) {
+    const std::size_t bytes = memory_of_erased(*events.begin());
+    auto one = events.extract(events.begin());
+    if (one.key() < unsent.first || erased_bytes_ + bytes > bytes_max) continue;
+    if (unsent.erased.insert(std::move(one)).inserted) erased_bytes_ += bytes;
+  }
+}
+
+// Sends those that are next, and returns how many revisions they were.
+std::size_t EventPublisher::send_erased(Entities::value_type& entity) {
+  auto& [name, unsent] = entity;
+  const std::uint64_t first = unsent.first;
+  for (; !unsent.erased.empty() && unsent.erased.begin()->first == unsent.first; ++unsent.first) {
+    erased_bytes_ -= memory_of_erased(*unsent.erased.begin());
+    const auto one = unsent.erased.extract(unsent.erased.begin());
+    if (const std::optional<store::Event>& event = one.mapped())
+      sink_.publish(name.first, name.second, std::span(&*event, 1));
+  }
+  return unsent.first - first;
 }
 
 std::uint64_t EventPublisher::first_needed(const Record& record) const {
@@ -77,17 +161,27 @@ void EventPublisher::send_reads(std::uint32_t database, Queue& queue) {
   JournalRead journals;
   std::uint64_t room = kEventsPerCall;
   while (!queue.entities.empty() && reads.size() < kEntitiesPerCall && room > 0) {
-    const auto& [name, unsent] = *queue.entities.front();
-    const std::uint64_t count = std::min(unsent.last - unsent.first + 1, room);
+    const Entities::iterator entity = queue.entities.front();
+    queue.entities.pop_front();
+    const auto& [name, unsent] = *entity;
+    // One revision of the room is left for this entity's read.
+    room -= std::min<std::uint64_t>(send_erased(*entity), room - 1);
+    if (unsent.first > unsent.last) {
+      waiting_.erase(entity);
+      --room;
+      continue;
+    }
+    const std::uint64_t count =
+        std::min(last_before(unsent.erased, unsent.last) - unsent.first + 1, room);
     room -= count;
-    reads.push_back({queue.entities.front(), unsent.first + count - 1});
+    reads.push_back({entity, unsent.first + count - 1});
+    const std::shared_ptr<const Record> record = unsent.record.lock();
     journals.add({.entity = {name.first, name.second, unsent.shard},
                   .lowest = unsent.first,
                   .highest = reads.back().last,
                   .limit = static_cast<std::uint32_t>(count),
                   .events_suffice = true},
-                 unsent.tail.lock().get());
-    queue.entities.pop_front();
+                 record != nullptr ? record->tail.get() : nullptr);
   }
   queue.busy = true;
   auto done = [this, &queue,
@@ -104,9 +198,13 @@ void EventPublisher::send_reads(std::uint32_t database, Queue& queue) {
 // A slice may end early for its size. An empty one says that the whole range is gone.
 void EventPublisher::on_slice(const Read& read, const JournalSlice& slice) {
   auto& [name, unsent] = *read.entity;
+  const std::uint64_t last = last_before(unsent.erased, read.last);  // it may be erased by now
   std::span<const store::Event> events;
-  if (slice.fault.ok()) events = slice.events;
-  const std::uint64_t next = (events.empty() ? read.last : events.back().revision) + 1;
+  if (slice.fault.ok()) {
+    events = {slice.events.begin(),
+              std::ranges::upper_bound(slice.events, last, {}, &store::Event::revision)};
+  }
+  const std::uint64_t next = (events.empty() ? last : events.back().revision) + 1;
   if (const std::uint64_t missing = next - unsent.first - events.size(); missing > 0) {
     sink_.skip(name.first, missing,
                slice.fault.ok() ? "they were trimmed or erased" : slice.fault.message());

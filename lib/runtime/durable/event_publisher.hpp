@@ -13,6 +13,7 @@ namespace shardbus::runtime {
 
 // A waiting entity costs a range of revisions, however many events it has, so no writer ever waits
 // for a subscriber. Events that have left the entity's tail meanwhile are read from the store.
+// An erase does not wait either, so the unsent events that it deletes are kept in memory instead.
 // A committed event is true whoever owns its shard, so these reads need no lease.
 class EventPublisher {
  public:
@@ -25,7 +26,12 @@ class EventPublisher {
   [[nodiscard]] bool publishes(const Record& record) const {
     return sink_.takes(record.shard.type()) && sink_.has_subscribers();
   }
-  void on_committed(const Record& record, const store::EntityWrite& write);
+  // The write's last revision is an erase, which has not deleted the write's events yet.
+  void on_erased(Record& record, const store::EntityWrite& write) const;
+  // Before the record's tail sees the write. `time_ms` is that of the commit, or 0 if it is
+  // unknown.
+  void on_committed(Record& record, const store::EntityWrite& write, std::uint64_t epoch,
+                    std::int64_t time_ms);
   // The lowest revision that may still have to be read; UINT64_MAX if there is none.
   [[nodiscard]] std::uint64_t first_needed(const Record& record) const;
   void step();
@@ -35,7 +41,8 @@ class EventPublisher {
   struct Unsent {
     std::uint64_t first = 0, last = 0;      // revisions
     std::uint32_t shard = 0, database = 0;  // of the last commit
-    std::weak_ptr<const core::EventTail> tail{};
+    std::weak_ptr<const Record> record{};
+    ErasedEvents erased{};
   };
   using Entities = std::map<std::pair<std::string, std::string>, Unsent>;  // by type and id
   struct Read {
@@ -48,6 +55,8 @@ class EventPublisher {
     bool busy = false;
   };
 
+  void keep(Unsent& unsent, ErasedEvents events);
+  std::size_t send_erased(Entities::value_type& entity);
   void warn_of_unknown_types() const;
   void send_reads(std::uint32_t database, Queue& queue);
   void on_slice(const Read& read, const JournalSlice& slice);
@@ -58,6 +67,7 @@ class EventPublisher {
   EventSink& sink_;
   Entities waiting_;
   std::map<std::uint32_t, Queue> queues_;  // by database
+  std::size_t erased_bytes_ = 0;           // of `waiting_`
   std::uint64_t leases_lost_ = 0;
   bool had_subscribers_ = false;
   std::set<std::string> without_events_;  // listed types that have been warned of

@@ -38,8 +38,13 @@ class Followers {
     return entities_.contains({record.shard.entities.key(), record.id}) ||
            (publisher_ && publisher_->publishes(record));
   }
-  void on_committed(const Record& record, const store::EntityWrite& write) {
-    if (publisher_) publisher_->on_committed(record, write);
+  // See EventPublisher for these two.
+  void on_erased(Record& record, const store::EntityWrite& write) const {
+    if (publisher_) publisher_->on_erased(record, write);
+  }
+  void on_committed(Record& record, const store::EntityWrite& write, std::uint64_t epoch,
+                    std::int64_t time_ms) {
+    if (publisher_) publisher_->on_committed(record, write, epoch, time_ms);
     if (!entities_.empty()) wake(record);
   }
   // How far the entity's events may be trimmed, at most to `wanted`, so that recent followers find

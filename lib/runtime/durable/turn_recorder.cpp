@@ -373,6 +373,7 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   std::uint64_t obsolete = record.patches ? record.patches->end() : 0;
   if (changes.erase) {
     obsolete = write.revision;
+    if (behaviour.persistence == Persistence::events) parts_.followers.on_erased(record, write);
   } else if (trims || changes.trim_to > 0) {
     const auto kept =
         trims ? static_cast<std::uint64_t>(behaviour.durability.keep_events) : write.revision;
