@@ -198,6 +198,13 @@ def test_idle_sources_wait_for_an_absent_receiver_for_fourteen_days(events):
                 await_row(node, "digest", parked=1)
 
 
+def age_marks(path, age_ms):
+    with contextlib.closing(sqlite3.connect(path)) as file, file:
+        assert file.execute("UPDATE reminders SET due_ms = due_ms - ? WHERE due_ms > 1 << 52",
+                            [age_ms]).rowcount == 1
+        file.execute("UPDATE events SET time_ms = time_ms - ?", [age_ms])
+
+
 def test_a_receiver_catches_up_with_a_store_that_was_offline_for_longer(tmp_path):
     url, copy = f"sqlite:{tmp_path}/db", archive("copy", "brief")
     texts = ["bad", *range(500)]
@@ -207,10 +214,20 @@ def test_a_receiver_catches_up_with_a_store_that_was_offline_for_longer(tmp_path
         post(node.client.entity("brief", "a"), *texts)
         await_row(node, "copy", parked=1)
     broken.clear()
-    age = [20 * DAY_MS]
-    with contextlib.closing(sqlite3.connect(tmp_path / "db")) as file, file:
-        assert file.execute("UPDATE reminders SET due_ms = due_ms - ? WHERE due_ms > 1 << 52",
-                            age).rowcount == 1
-        file.execute("UPDATE events SET time_ms = time_ms - ?", age)
+    age_marks(tmp_path / "db", 20 * DAY_MS)
     with serving(url) as node, hosting(node, copy):
         await_kept(node, "copy", "a", texts)
+
+
+def test_writes_to_a_store_that_was_offline_for_longer_cost_its_receiver_nothing(tmp_path):
+    url, copy = f"sqlite:{tmp_path}/db", archive("copy", "brief")
+    with serving(url) as node:
+        with hosting(node, copy):
+            operate(node, "wait", "copy", "brief")
+        await_row(node, "copy", state="no_receiver")
+        post(node.client.entity("brief", "a"), 1, 2, 3, 4)
+    age_marks(tmp_path / "db", 20 * DAY_MS)
+    with serving(url) as node:
+        post(node.client.entity("brief", "a"), 5, 6, 7, 8)
+        with hosting(node, copy):
+            await_kept(node, "copy", "a", range(1, 9))

@@ -79,10 +79,9 @@ Status Marks::unpark(Record& record, const Delivery& command, std::string_view n
   return {};
 }
 
-// It ignores the age of the marks, or a receiver's progress would cost it the rest of its backlog.
 void Marks::save(Record& record, const Mark& mark) {
   put_row(parts_.table, record, mark.row());
-  trim(record, trim_limit(record, mark.trim_to, 0));
+  trim(record, trim_limit(record, mark.trim_to));
 }
 
 // The newest event stays, so that a changed history can be recognised. An erase is newer than that.
@@ -107,12 +106,13 @@ bool Marks::resume_trimming(Record& record, std::string_view receiver) {
   if (marked == nullptr) return false;
   const Mark& mark = marked->mark;
   const std::uint64_t before = mark.intact;
-  trim(record, trim_limit(record, mark.trim_to));
+  trim(record, trim_limit(record, mark.trim_to, parts_.now_ms()));
   return before < mark.intact && mark.intact < mark.trim_to;
 }
 
+// The age of the marks is left to OverdueScan.
 std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted) {
-  return trim_limit(record, wanted, parts_.now_ms());
+  return trim_limit(record, wanted, 0);
 }
 
 // One mark past its limit costs the others nothing, so all take what the strictest allows.

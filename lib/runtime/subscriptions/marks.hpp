@@ -23,7 +23,8 @@ class Marks {
   // These two also trim what no mark needs any more. A mark stays while much of that is left.
   void save(Record& record, const Mark& mark);
   void remove(Record& record, const std::string& receiver);
-  // Takes one step of that trimming. True: another one may get further.
+  // Takes one step of that trimming, for which marks that are too old spare nothing. True: another
+  // step may get further.
   bool resume_trimming(Record& record, std::string_view receiver);
 
   // See SubscriptionPort.

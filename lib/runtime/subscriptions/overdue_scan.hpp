@@ -5,9 +5,9 @@
 
 namespace shardbus::subscription {
 
-// A write applies Mark::kSparedFor by itself, but an idle or erased source has none. So every hour,
-// this has the sources with older marks trim what those have held back. It waits for an hour first,
-// so that receivers can catch up with a store that has been offline.
+// Every hour, the sources whose marks are older than Mark::kSparedFor trim what those have held
+// back. Nothing else applies that limit. The first scan comes after an hour, so that receivers can
+// catch up with a store that has been offline.
 class OverdueScan : public std::enable_shared_from_this<OverdueScan> {
  public:
   OverdueScan(const Parts& parts, Subscription subscription)
