@@ -41,7 +41,8 @@ def test_a_restored_backup_continues_where_it_was(tmp_path, postgres, fresh):
     backup = back_up_a_backlog(tmp_path) if fresh else FIXTURE
     ctl_json("store", "restore", str(backup), "--store", url)
     with serving(url) as node, shardbus.Worker(node.address, [Copy]):
-        await_row(node, "copy", state="paused", parked=1, sources=2, events=5)
+        row = await_row(node, "copy", state="paused", parked=1, sources=2, events=5)
+        assert 0 < row["lag_ms"] < 3_600_000, "the age of the archive is no lag"
         operate(node, "resume", "copy", "brief")
         await_kept(node, "copy", "parked", [1, "bad", 3])
         await_kept(node, "copy", "erased", [1, 2, 3, "(erased 4)"])

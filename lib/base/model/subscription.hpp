@@ -1,6 +1,7 @@
 // What the node and its store share about subscriptions (lib/wire/SUBSCRIPTIONS.md).
 #pragma once
 
+#include <algorithm>
 #include <array>
 
 #include "shardbus/store.hpp"
@@ -28,6 +29,17 @@ struct SubscriptionSpec {
 // An entity's positions in subscriptions are stored as reminders that are due at this time or
 // later, which is never. So commits, backups, splits and moves need no rules for them.
 inline constexpr std::int64_t kPositionRowsFrom = std::int64_t{1} << 52;
+
+// A mark's due time holds its subscription and the time since which it waits, so the index by time
+// finds it. Subscriptions are numbered from 1.
+inline constexpr std::int64_t kTimesPerSubscription = std::int64_t{1} << 42;
+
+// For a mark, as if it had begun to wait `ms` later. Any other row keeps its time.
+inline std::int64_t postponed_mark(std::int64_t due_ms, std::int64_t ms) {
+  if (due_ms < kPositionRowsFrom + kTimesPerSubscription) return due_ms;
+  const std::int64_t since_ms = due_ms % kTimesPerSubscription;
+  return due_ms + std::clamp(ms, -since_ms, kTimesPerSubscription - 1 - since_ms);
+}
 
 inline bool is_position_row(const store::Reminder& row) {
   return row.due_ms >= kPositionRowsFrom;

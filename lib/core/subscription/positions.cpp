@@ -9,8 +9,6 @@ namespace {
 
 constexpr std::uint64_t kRowFormat = 1;
 constexpr std::uint32_t kCursorItems = 7, kRepeatingCursorItems = 11;
-// A mark's due time holds its subscription and its age, so the index by time finds it.
-constexpr std::int64_t kTimesPerSubscription = std::int64_t{1} << 42;
 
 std::int64_t first_due(std::uint32_t number) {
   return kPositionRowsFrom + number * kTimesPerSubscription;

@@ -1,3 +1,4 @@
+#include "base/model/subscription.hpp"
 #include "shardbus/databases.hpp"
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
@@ -33,6 +34,8 @@ void load_row(const RowDatabase::Sink& write, Row row, std::int64_t age_ms) {
   const std::int64_t skipped = std::max<std::int64_t>(age_ms, 1);
   if (row.table == Table::leases)
     row.numbers[1] = std::min(row.numbers[1], INT64_MAX - skipped) + skipped;
+  // The time in the archive is no lag of a receiver, or an old one would cost it its events.
+  if (row.table == Table::reminders) row.numbers[1] = postponed_mark(row.numbers[1], age_ms);
   write(row);
   if (row.table != Table::types) return;
   const std::uint32_t shards = any_shard_count(row.texts[0]);
