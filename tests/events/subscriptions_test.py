@@ -328,6 +328,22 @@ def test_a_skip_during_a_pause_is_shown_until_it_takes_effect(node, rooms):
         await_kept(node, "resting", "a", [1, 3])
 
 
+def test_a_skip_that_a_waiting_replay_would_undo_is_refused(node, rooms):
+    room, names = rooms("undone")("a"), ("patient_copy", "undone")
+    broken.add("bad")
+    post(room, 1, "bad", 3)
+    with hosting(node, archive(*names)):
+        await_row(node, "patient_copy", parked=1)
+        operate(node, "pause", *names)
+        operate(node, "replay", *names, "--yes")
+        refused = node.ctl("subscriptions", "skip", *names, "a", "2")
+        assert refused.returncode == 1 and "waits for a replay" in refused.stderr
+        operate(node, "resume", *names)
+        wait_until(lambda: node.ctl("subscriptions", "skip", *names, "a", "2").returncode == 0,
+                   "it is parked again", TIMEOUT)
+        await_kept(node, "patient_copy", "a", [1, 1, 3])
+
+
 def test_the_skip_of_an_event_does_not_give_up_a_notice_at_its_revision(node, rooms):
     room = rooms("again")("a")
     broken.update({"bad", "replayed"})

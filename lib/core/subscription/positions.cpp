@@ -50,7 +50,9 @@ Cursor read_cursor(wire::Cursor& in) {
 }
 
 void write_failure(wire::Writer& out, const Failure& failure) {
-  out.array(failure.deaths.names_sessions() ? 8 : 7);
+  const std::uint32_t without_generation = failure.deaths.names_sessions() ? 8 : 7;
+  const std::uint32_t items = failure.generation != 0 ? 9 : without_generation;
+  out.array(items);
   out.uint(failure.revision);
   out.str(failure.notice);
   out.uint(failure.attempts);
@@ -58,7 +60,8 @@ void write_failure(wire::Writer& out, const Failure& failure) {
   out.uint(unsigned_time(failure.time_ms));
   out.boolean(failure.skips);
   out.str(failure.error);
-  if (failure.deaths.names_sessions()) wire::write_lost_sessions(out, failure.deaths);
+  if (items > 7) wire::write_lost_sessions(out, failure.deaths);
+  if (items > 8) out.uint(failure.generation);
 }
 
 Failure read_failure(wire::Cursor& in) {
@@ -71,9 +74,10 @@ Failure read_failure(wire::Cursor& in) {
                   static_cast<std::int64_t>(in.uint()),
                   in.boolean(),
                   std::string(in.text(in.remaining()))};
-  if (items > 7) {
-    wire::read_lost_sessions(in, failure.deaths);
-    in.skip(items - 8);
+  if (items > 7) wire::read_lost_sessions(in, failure.deaths);
+  if (items > 8) {
+    failure.generation = in.uint();
+    in.skip(items - 9);
   }
   return failure;
 }

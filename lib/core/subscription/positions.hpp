@@ -47,6 +47,7 @@ struct Failure {
   std::int64_t time_ms = 0;  // of the last attempt; 0 if an operator wants the next one now
   bool skips = false;        // an operator has given this revision up
   std::string error{};
+  std::uint64_t generation = 0;  // of the subscription, at the last attempt
 };
 
 // A source has one for each subscription that may lack some of its events. It is committed with the

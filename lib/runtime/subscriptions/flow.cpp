@@ -379,6 +379,7 @@ void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view no
   if (!starts_again && progress.confirmed)
     mark.acknowledged = std::min(progress.cursor.at.revision, lane->record.committed_revision);
   Failure& failure = *mark.failure;
+  failure.generation = subscription_.generation;
   std::string scratch;
   failure.error = wire::clean_text(error.message().substr(0, kErrorBytesMax), scratch);
   if (error.cause() == wire::kCauseWorkerDied) {

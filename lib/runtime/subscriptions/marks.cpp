@@ -47,7 +47,8 @@ void Marks::set_origin(Record& record, const Subscription& subscription, Origin 
   put_row(parts_.table, record, own->row());
 }
 
-Status Marks::unpark(Record& record, const Delivery& command, std::string_view notice) {
+Status Marks::unpark(Record& record, const Delivery& command, std::string_view notice,
+                     std::uint64_t generation) {
   EntityPositions::Marked* const marked = EntityPositions::find(record, command.name);
   std::string scratch;
   const std::string source =
@@ -71,6 +72,12 @@ Status Marks::unpark(Record& record, const Delivery& command, std::string_view n
             source + " is parked at " +
                 (failure.notice.empty() ? "an event" : "the notice `" + failure.notice + "`") +
                 ", which this skip does not name; `shardbusctl subscriptions` shows the command"};
+  }
+  if (skips && failure.generation < generation) {
+    return {Errc::invalid_argument,
+            source +
+                " waits for a replay, which would undo this skip; resume the subscription, "
+                "and skip once the source is parked again"};
   }
   failure.skips = failure.skips || skips;
   failure.time_ms = 0;

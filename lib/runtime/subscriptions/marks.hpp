@@ -18,8 +18,9 @@ class Marks {
   static Origin* origin(Record& record, const Subscription& subscription);
   void set_origin(Record& record, const Subscription& subscription, Origin value);
   // An operator's retry or skip. `notice` is the kind that the skip names, and empty for an event.
-  // Errors: invalid_argument.
-  Status unpark(Record& record, const Delivery& command, std::string_view notice);
+  // `generation` is the subscription's. Errors: invalid_argument.
+  Status unpark(Record& record, const Delivery& command, std::string_view notice,
+                std::uint64_t generation);
   // These two also trim what no mark needs any more. A mark stays while much of that is left.
   void save(Record& record, const Mark& mark);
   void remove(Record& record, const std::string& receiver);

@@ -198,12 +198,14 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     }
     if (delivery->kind == Delivery::Kind::mark_if_missing && record.committed_revision > 0)
       return OwnedReply{};
+    const Subscription* const known = keeper_.registry().find(delivery->name, record.shard.type());
     if (delivery->kind == Delivery::Kind::retry || delivery->kind == Delivery::Kind::skip) {
       const auto notice = unpack<std::string>(letter.message().payload);
-      const Status outcome = notice ? marks_.unpark(record, *delivery, *notice) : notice.error();
+      const std::uint64_t generation = known != nullptr ? known->generation : 0;
+      const Status outcome =
+          notice ? marks_.unpark(record, *delivery, *notice, generation) : notice.error();
       return OwnedReply{outcome.code(), outcome.text()};
     }
-    const Subscription* const known = keeper_.registry().find(delivery->name, record.shard.type());
     if (known == nullptr || known->removed)
       return OwnedReply{Errc::not_ready, "the source's node does not know the subscription"};
     marks_.doubt(record, *known);

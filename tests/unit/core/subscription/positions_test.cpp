@@ -6,7 +6,7 @@ namespace shardbus::subscription::positions_test {
 namespace {
 
 // Stores hold these bytes, so they have to stay readable.
-TEST(StoredMark, HasAFailureWithOrWithoutLostSessions) {
+TEST(StoredMark, HasAFailureWithOrWithoutItsOptionalElements) {
   const std::string head = "\x99\x01\xa1r\x02\x03\x04\xc2\xc2";
   const std::string failure = "\x05\xa0\x06\x03\x07\xc2\xa1x";
   Mark mark{"r", 1, 1000, 2, 3, 4, false, false, Failure{5, "", 6, {3}, 7, false, "x"}, 8};
@@ -17,6 +17,10 @@ TEST(StoredMark, HasAFailureWithOrWithoutLostSessions) {
   expect_stored_as(head + "\x97" + failure + "\x08");
   mark.failure->deaths.sessions = {WorkerTag{1}, WorkerTag{3}, WorkerTag{5}};
   expect_stored_as(head + "\x98" + failure + "\x93\x01\x03\x05\x08");
+  mark.failure->generation = 9;
+  expect_stored_as(head + "\x99" + failure + "\x93\x01\x03\x05\x09\x08");
+  mark.failure->deaths.sessions = {};
+  expect_stored_as(head + "\x99" + failure + std::string("\x93\0\0\0\x09\x08", 6));
 }
 
 TEST(StoredCursor, HasAHighWaterMarkOnlyWhileItRepeatsEvents) {
