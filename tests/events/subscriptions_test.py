@@ -344,6 +344,18 @@ def test_a_skip_that_a_waiting_replay_would_undo_is_refused(node, rooms):
         await_kept(node, "patient_copy", "a", [1, 1, 3])
 
 
+def test_a_source_whose_id_fits_no_argument_can_be_skipped(node, rooms):
+    broken.add("bad")
+    post(rooms("nameless")("a\0b"), "bad", 2)
+    with hosting(node, archive("tolerant", "nameless")):
+        await_row(node, "tolerant", parked=1)
+        command = "subscriptions skip --hex tolerant nameless 610062 1"
+        assert command in node.ctl("subscriptions").stdout
+        assert node.ctl(*command.replace("610062", "61006").split()).returncode == 2
+        node.ctl_json(*command.split())
+        await_kept(node, "tolerant", "a\0b", [2])
+
+
 def test_the_skip_of_an_event_does_not_give_up_a_notice_at_its_revision(node, rooms):
     room = rooms("again")("a")
     broken.update({"bad", "replayed"})

@@ -9,6 +9,7 @@
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/store/backup.hpp"
+#include "ctl/store/id_argument.hpp"
 #include "ctl/store/listing.hpp"
 #include "ctl/store/queues.hpp"
 #include "ctl/store/reader.hpp"
@@ -34,11 +35,8 @@ CLI::Option* add_entity_key(CLI::App& command, StoreArguments& given) {
 }
 
 Json entity_key(const StoreArguments& given) {
-  const bool digits = given.id.find_first_not_of("0123456789abcdefABCDEF") == std::string::npos;
-  if (given.hex && (!digits || given.id.size() % 2 != 0))
-    fail(Exit::usage, "--hex: '" + given.id + "' is not two hexadecimal digits per byte");
-  return {{"type", id_json(given.type)},
-          {"id", given.hex ? Json{{"$bin", given.id}} : id_json(given.id)}};
+  const Json id = id_argument(given.id, given.hex);
+  return {{"type", id_json(given.type)}, {"id", id}};
 }
 
 void show_store_status(const Globals& globals, const StoreSource& source) {

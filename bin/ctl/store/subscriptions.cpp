@@ -9,6 +9,7 @@
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
+#include "ctl/store/id_argument.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -28,7 +29,7 @@ struct SubscriptionArguments {
 
   std::string receiver, source, id, notice;
   std::uint64_t revision = 0;
-  bool yes = false;
+  bool yes = false, hex = false;
 };
 
 struct SubscriptionAction {
@@ -74,18 +75,20 @@ Json subscriptions_of(Session& session) {
 std::string render_parked(const Json& row, const Json& failure) {
   const std::string revision = failure.at("revision").dump();
   const std::string id = bytes_of_id(failure.at("id"));
-  const std::string source = shell_word(row.at("source").get<std::string>()) + " " + shell_word(id);
-  std::string text = "\n" + source + " is parked for " + cell(row.at("receiver")) +
-                     " at revision " + revision + " (attempt " + failure.at("attempts").dump() +
+  const std::string type = shell_word(row.at("source").get<std::string>());
+  std::string text = "\n" + type + " " + shell_word(id) + " is parked for " +
+                     cell(row.at("receiver")) + " at revision " + revision + " (attempt " +
+                     failure.at("attempts").dump() +
                      "): " + printable(failure.at("error").get<std::string>()) + "\n";
   if (failure.value("skipped", false))
     return text + "  it has been given up; the source goes on when delivery does\n";
-  if (id.find('\0') != std::string::npos) return text;  // no argument can hold it
+  const bool needs_hex = id.find('\0') != std::string::npos;  // no argument can hold that
+  const char* const before_words = needs_hex ? "--hex " : id.starts_with('-') ? "-- " : "";
   const std::string notice = failure.value("notice", "");
   return text + "  fix the cause, or give up what has failed: shardbusctl subscriptions skip " +
-         (notice.empty() ? "" : "--notice " + shell_word(notice) + " ") +
-         (id.starts_with('-') ? "-- " : "") + shell_word(row.at("receiver").get<std::string>()) +
-         " " + source + " " + revision + "\n";
+         (notice.empty() ? "" : "--notice " + shell_word(notice) + " ") + before_words +
+         shell_word(row.at("receiver").get<std::string>()) + " " + type + " " +
+         (needs_hex ? hex_of(id) : shell_word(id)) + " " + revision + "\n";
 }
 
 std::string render_subscriptions(const Json& all) {
@@ -118,7 +121,7 @@ void change_subscription(const Globals& globals, const SubscriptionAction& actio
   }
   Json request = given.request();
   request["action"] = action.name;
-  if (action.takes_id()) request["id"] = id_json(given.id);
+  if (action.takes_id()) request["id"] = id_argument(given.id, given.hex);
   if (given.revision != 0) request["revision"] = given.revision;
   if (!given.notice.empty()) request["notice"] = given.notice;
   Session session(globals);
@@ -235,7 +238,10 @@ void add_subscriptions(CLI::App& app, const Globals& globals) {
       .callback([&globals, given] { await_subscription(globals, *given); });
   for (const SubscriptionAction& action : kSubscriptionActions) {
     CLI::App& command = add_for_subscription(parent, action.name, action.help, *given);
-    if (action.takes_id()) command.add_option("id", given->id, "The parked source.")->required();
+    if (action.takes_id()) {
+      command.add_option("id", given->id, "The parked source.")->required();
+      command.add_flag("--hex", given->hex, "The id is hexadecimal.");
+    }
     if (action.name == "skip") {
       command.add_option("revision", given->revision, "The event, as listed.")->required();
       command.add_option("--notice", given->notice, "The kind of the notice or loss, as listed.")

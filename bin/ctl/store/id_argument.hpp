@@ -1,0 +1,20 @@
+// An entity id on the command line, where --hex makes room for bytes that no argument can hold.
+#pragma once
+
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "ctl/id_text.hpp"
+#include "ctl/session.hpp"
+
+namespace shardbusctl {
+
+// Fails with Exit::usage if `hex` is set and the id is not hexadecimal.
+inline Json id_argument(const std::string& id, bool hex) {
+  if (!hex) return id_json(id);
+  if (id.find_first_not_of("0123456789abcdefABCDEF") != std::string::npos || id.size() % 2 != 0)
+    fail(Exit::usage, "--hex: '" + id + "' is not two hexadecimal digits per byte");
+  return {{"$bin", id}};
+}
+
+}  // namespace shardbusctl
