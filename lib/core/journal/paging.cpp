@@ -20,7 +20,10 @@ std::uint64_t last_unreadable(const JournalSlice& slice) {
 // `oldest` would be bad advice, because the events before an erase may wait for a subscriber.
 Status expired_at(const wire::EventsRequest& request, std::uint64_t revision,
                   const JournalSlice& slice) {
-  const std::string loss = "revision " + std::to_string(revision) + " was trimmed or erased; ";
+  const char* const own =
+      revision == request.from.revision ? ", so the cursor that names it cannot be checked" : "";
+  const std::string loss =
+      "revision " + std::to_string(revision) + " was trimmed or erased" + own + "; ";
   if (request.backwards)
     return {Errc::history_expired, loss + "the history that can be read backwards ends here"};
   return {Errc::history_expired, loss + "continue after revision " +
