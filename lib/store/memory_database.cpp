@@ -153,7 +153,8 @@ std::vector<Outcome> MemoryDatabase::commit(const Commit& commit) {
 }
 
 std::int64_t MemoryDatabase::commit_time(const Commit& commit,
-                                         const std::vector<Outcome>& /*outcomes*/) {
+                                         const std::vector<Outcome>& /*outcomes*/,
+                                         TimeWanted /*wanted*/) {
   const LastCommit& last = writers_[commit.writer];
   return last.number == commit.number ? last.time_ms : 0;
 }

@@ -72,7 +72,8 @@ class MemoryDatabase : public Session {
                               const std::vector<LeaseRequest>& requests) override;
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override;
   std::vector<Outcome> commit(const Commit& commit) override;
-  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes) override;
+  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes,
+                           TimeWanted wanted) override;
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override;
   Partition newest_partition(const std::string& name, const std::string& layout) override;
   std::vector<Partition> family_partitions(const std::vector<Family>& families) override;

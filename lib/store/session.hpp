@@ -37,7 +37,8 @@ class Session {
   virtual Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) = 0;
   virtual std::vector<Outcome> commit(const Commit& commit) = 0;
   // Right after `commit`; see JournalReader::commit_with_time.
-  virtual std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes) = 0;
+  virtual std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes,
+                                   TimeWanted wanted) = 0;
   virtual Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) = 0;
   virtual Partition newest_partition(const std::string& name, const std::string& layout) = 0;
   virtual std::vector<Partition> family_partitions(const std::vector<Family>& families) = 0;

@@ -156,19 +156,21 @@ void SessionStore::commit(std::shared_ptr<const Commit> commit, Done<std::vector
                    [kept = std::move(commit)](Session& session) { return session.commit(*kept); }));
 }
 
-void SessionStore::commit_with_time(std::shared_ptr<const Commit> commit,
+void SessionStore::commit_with_time(std::shared_ptr<const Commit> commit, TimeWanted wanted,
                                     Done<Timed<Outcome>> done) {
   const CallKind kind = has_changes(*commit) ? CallKind::commit : CallKind::check;
   const std::size_t bytes = request_bytes(*commit);
-  submit(make_call(kind, bytes, std::move(done), [kept = std::move(commit)](Session& session) {
-    Timed<Outcome> outcomes{session.commit(*kept)};
-    try {
-      outcomes.now_ms = has_changes(*kept) ? session.commit_time(*kept, outcomes.results) : 0;
-    } catch (const ResultError&) {
-      outcomes.now_ms = 0;  // The commit has happened all the same.
-    }
-    return outcomes;
-  }));
+  submit(
+      make_call(kind, bytes, std::move(done), [kept = std::move(commit), wanted](Session& session) {
+        Timed<Outcome> outcomes{session.commit(*kept)};
+        try {
+          if (has_changes(*kept))
+            outcomes.now_ms = session.commit_time(*kept, outcomes.results, wanted);
+        } catch (const ResultError&) {
+          outcomes.now_ms = 0;  // The commit has happened all the same.
+        }
+        return outcomes;
+      }));
 }
 
 void SessionStore::repartition(Partition next, std::vector<std::uint32_t> shards,

@@ -70,7 +70,8 @@ class SessionStore : public Store,
               Done<std::vector<Event>> done) override;
   void read_journals(std::vector<JournalRange> ranges,
                      Done<std::vector<JournalSlice>> done) override;
-  void commit_with_time(std::shared_ptr<const Commit> commit, Done<Timed<Outcome>> done) override;
+  void commit_with_time(std::shared_ptr<const Commit> commit, TimeWanted wanted,
+                        Done<Timed<Outcome>> done) override;
   void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override;
   void dead_letters(std::uint64_t after_number, std::uint32_t limit,
                     Done<std::vector<DeadLetter>> done) override;

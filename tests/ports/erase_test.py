@@ -20,6 +20,12 @@ class Order:
     def add(self, value: int, padding: int = 0):
         self.ctx.emit([value, bytes(padding)])
 
+    def add_megabytes(self, count: int, erases: bool = False):
+        for value in range(count):
+            self.add(value, 1_000_000)
+        if erases:
+            self.erase()
+
     def close(self, value: int):
         self.add(value)
         self.ctx.erase()
@@ -92,15 +98,46 @@ def test_an_erase_is_no_gap_in_the_heartbeats(cluster, sockets):
     assert wait_until(lambda: (told := count()) >= 2 and told) == 2
 
 
-def test_what_waits_for_a_stalled_subscriber_is_sent_or_counted(cluster, sockets):
+def test_what_does_not_fit_in_memory_is_read_from_the_store(cluster, sockets, store):
+    node = start(cluster, store)
+    reader = sockets.sub(node.daemon, "order/")
+    node.ask("order", "a", "add_megabytes", {"count": 24})
+    node.ask("order", "a", "add", {"value": 24})
+    assert numbers(reader, 25) == list(range(25))
+    last = node.client.entity("order", "a").history(after=reader.events[23][1])
+    assert [one.cursor for one in last] == [reader.events[24][1]]
+
+
+def test_erased_events_that_do_not_fit_in_memory_are_counted(cluster, sockets):
     node = start(cluster)
+    reader = sockets.sub(node.daemon, "order/")
+    for entity in (1, 2):  # the second one finds the memory free again
+        node.ask("order", str(entity), "add_megabytes", {"count": 40, "erases": True})
+        assert numbers(reader, 33 * entity) == list(range(33)) * entity
+        wait_until(lambda: node.counter("pub_waiting") == 0)
+        assert node.counter("pub_skipped") == 7 * entity
+
+
+def test_an_event_is_sent_without_a_read_of_the_store(cluster, sockets, postgres):
+    """So an erase or a trim by the shard's next owner cannot come before it."""
+    url = postgres.new_database()
+    node = start(cluster, url)
+    postgres.sql("""
+        CREATE FUNCTION public.spoil() RETURNS trigger LANGUAGE plpgsql AS
+          $$ BEGIN NEW.data = 'spoilt'; RETURN NEW; END $$;
+        CREATE TRIGGER spoil BEFORE INSERT ON shardbus.events
+          FOR EACH ROW EXECUTE FUNCTION public.spoil()""", url)
+    reader = sockets.sub(node.daemon, "order/")
+    node.ask("order", "a", "add", {"value": 1})
+    assert numbers(reader, 1) == [1]
+
+
+def test_erased_events_wait_while_a_stalled_subscriber_fills_the_port(cluster, sockets, store):
+    node = start(cluster, store)
     sockets.sub(node.daemon, "order/", rcvhwm=1, rcvbuf=65536)
     reader = sockets.sub(node.daemon, "order/")
-    for value in range(120):
-        node.ask("order", str(value), "add", {"value": value, "padding": 1_000_000})
-        node.ask("order", str(value), "erase")
-    wait_until(lambda: node.counter("pub_events") + node.counter("pub_skipped") >= 120)
-    wait_until(lambda: node.counter("pub_waiting") == 0)
-    received = numbers(reader, node.counter("pub_events"))
-    assert received == sorted(set(received))
-    assert len(received) + node.counter("pub_skipped") >= 120
+    for value in range(75):  # The port holds 67 of these, and 16 more can wait.
+        node.ask("order", f"{value:02}", "add", {"value": value, "padding": 1_000_000})
+        node.ask("order", f"{value:02}", "erase")
+    assert numbers(reader, 75) == list(range(75))
+    assert node.counter("pub_skipped") == 0

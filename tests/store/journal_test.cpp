@@ -30,9 +30,10 @@ class Journals : public testing::TestWithParam<std::string> {
     auto* const set = dynamic_cast<DatabaseSet*>(node.store.get());
     return std::dynamic_pointer_cast<JournalReader>(set != nullptr ? set->database(0) : node.store);
   }
-  [[nodiscard]] Store::Timed<Outcome> commit(std::shared_ptr<const Commit> commit) const {
+  [[nodiscard]] Store::Timed<Outcome> commit(std::shared_ptr<const Commit> commit,
+                                             TimeWanted wanted = TimeWanted::if_cheap) const {
     Pending<Store::Timed<Outcome>> pending;
-    journals()->commit_with_time(std::move(commit), pending.done());
+    journals()->commit_with_time(std::move(commit), wanted, pending.done());
     return pending.get();
   }
   [[nodiscard]] std::vector<JournalSlice> read(const std::vector<JournalRange>& ranges) const {
@@ -112,6 +113,13 @@ TEST_P(Journals, ACommitAndItsRepeatReportTheTimeOfAllTheirEvents) {
   EXPECT_EQ(commit(first).now_ms, done.now_ms);
   EXPECT_GT(commit(node.next({{fence, {many_events("a", 32)}}})).now_ms, done.now_ms);
   EXPECT_EQ(commit(first).now_ms, 0);
+}
+
+TEST_P(Journals, ASmallCommitReportsItsTimeOnDemand) {
+  EntityWrite write{"a", 0, 1};
+  write.events.push_back({1, 1, "event"});
+  const Store::Timed<Outcome> done = commit(node.next({{fence, {write}}}), TimeWanted::always);
+  EXPECT_EQ(done.now_ms, node.events("a").at(0).time_ms);
 }
 
 EntityWrite random_write(Random& random, std::uint64_t after) {

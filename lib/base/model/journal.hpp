@@ -37,6 +37,9 @@ struct JournalSlice {
   Status fault{};  // store_corrupt: one of them is damaged
 };
 
+// When a commit finds out its time. `if_cheap`: unless that costs more than reading its events.
+enum class TimeWanted : std::uint8_t { never, if_cheap, always };
+
 // A second base of each built-in database. Threads and callbacks are as for the Store.
 class JournalReader {
  public:
@@ -45,8 +48,8 @@ class JournalReader {
   virtual void read_journals(std::vector<JournalRange> ranges,
                              Store::Done<std::vector<JournalSlice>> done) = 0;
   // Like Store::commit, and `now_ms` is the time of the commit's events, even for a repeat. That is
-  // 0 if it is unknown, or if finding it out would cost more than reading those events.
-  virtual void commit_with_time(std::shared_ptr<const store::Commit> commit,
+  // 0 if it is unknown, and may be if it is not wanted.
+  virtual void commit_with_time(std::shared_ptr<const store::Commit> commit, TimeWanted wanted,
                                 Store::Done<Store::Timed<store::Outcome>> done) = 0;
 };
 

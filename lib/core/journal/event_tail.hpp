@@ -18,11 +18,12 @@ class EventTail {
   void drop_to(std::uint64_t revision);
   // Nothing unless the range goes forwards from an event that is here. The slice lacks `has_state`.
   [[nodiscard]] std::optional<JournalSlice> read(const JournalRange& range) const;
+
+ private:
   [[nodiscard]] std::span<const store::Event> kept() const {
     return std::span(events_).subspan(dropped_);
   }
 
- private:
   std::vector<store::Event> events_;
   std::size_t dropped_ = 0;  // at the front; they are removed in bulk
 };

@@ -110,12 +110,14 @@ std::unique_ptr<Batch> Committer::take(DurableShard& shard) {
 }
 
 bool Committer::has_readers(const Record& record, const store::EntityWrite& write) const {
-  return (!write.events.empty() || record.erased) &&
+  return !write.events.empty() &&
          ((record.positions && parts_.table.subscriptions().sends(record.shard.type())) ||
           parts_.followers.follows(record));
 }
 
-bool Committer::has_readers() const {
+// Followers and subscriptions read the store anyway, but an erase does not wait for the PUB port.
+TimeWanted Committer::time_wanted() const {
+  TimeWanted wanted = TimeWanted::never;
   for (std::size_t i = 0; i < batches_.size(); ++i) {
     const Batch& batch = *batches_[i];
     if (batch.shard.sent != &batch ||
@@ -123,10 +125,14 @@ bool Committer::has_readers() const {
       continue;
     const std::vector<store::EntityWrite>& writes = commit_->shards[i].writes;
     for (std::size_t at = 0; at < writes.size(); ++at) {
-      if (has_readers(*batch.records[at].lock(), writes[at])) return true;
+      const Record& record = *batch.records[at].lock();
+      const bool has_events = !writes[at].events.empty() || record.erased != nullptr;
+      if (has_events && parts_.followers.publishes(record)) return TimeWanted::always;
+      if (wanted == TimeWanted::never && has_readers(record, writes[at]))
+        wanted = TimeWanted::if_cheap;
     }
   }
-  return false;
+  return wanted;
 }
 
 // An event's cursor has the time of its commit, so only with that can it be served from memory.
@@ -144,8 +150,10 @@ void Committer::send() {
   };
   const std::shared_ptr<Store> store = parts_.link.database(database_);
   auto then = parts_.link.after_commit(database_, done);
-  auto* const journal = has_readers() ? dynamic_cast<JournalReader*>(store.get()) : nullptr;
-  if (journal != nullptr) return journal->commit_with_time(commit_, std::move(then));
+  const TimeWanted wanted = time_wanted();
+  auto* const journal =
+      wanted != TimeWanted::never ? dynamic_cast<JournalReader*>(store.get()) : nullptr;
+  if (journal != nullptr) return journal->commit_with_time(commit_, wanted, std::move(then));
   store->commit(commit_, std::move(then));
 }
 
@@ -245,10 +253,10 @@ void Committer::release(Batch& batch, const store::ShardCommit& committed, std::
     --record.uncommitted;
     const store::EntityWrite& write = committed.writes[i];
     record.committed_revision = write.revision;
-    parts_.followers.on_committed(record, write, committed.fence.epoch, time_ms);
     if (const bool keeps = time_ms != 0 && has_readers(record, write); keeps || record.tail)
       parts_.recent.on_committed(record.tail, write, committed.fence.epoch, keeps ? time_ms : 0);
     if (record.positions) parts_.table.subscriptions().on_committed(record);
+    parts_.followers.on_committed(record, write, committed.fence.epoch, time_ms);
     parts_.outbox.on_committed(record, write.outbox);
     const Cell* const cell = batch.shard.entities.cells.find(record.id);
     if (cell == nullptr) {

@@ -56,7 +56,7 @@ class Committer {
   void take_part(store::Commit& commit);
   std::unique_ptr<Batch> take(DurableShard& shard);
   [[nodiscard]] bool has_readers(const Record& record, const store::EntityWrite& write) const;
-  [[nodiscard]] bool has_readers() const;
+  [[nodiscard]] TimeWanted time_wanted() const;
   void send();
   void finish(std::uint64_t rows);
   // For how long it has had a commit in flight, in all.

@@ -82,8 +82,8 @@ struct Mail {
   std::int64_t due_ms = kNotDue;                            // set if a reminder is due soon
 };
 
-// By revision. That of an erase has no event.
-using ErasedEvents = std::map<std::uint64_t, std::optional<store::Event>>;
+// The revision of an erase has no event.
+using EventsByRevision = std::map<std::uint64_t, std::optional<store::Event>>;
 
 // An entity's stored data, with the changes of its finished turns.
 struct Record : std::enable_shared_from_this<Record> {
@@ -130,10 +130,10 @@ struct Record : std::enable_shared_from_this<Record> {
   std::unique_ptr<Mail> mail;
   std::unique_ptr<RecordPositions> positions;
   std::unique_ptr<PatchLog> patches;
-  std::unique_ptr<EventCache> events;    // from a rollback until its cell is removed
-  RecentEvents::Tail tail;               // null unless its events have had a reader
-  std::unique_ptr<ErasedEvents> erased;  // until they are committed; see EventPublisher
-  std::unique_ptr<std::string> view;     // as JSON; null or empty: none
+  std::unique_ptr<EventCache> events;        // from a rollback until its cell is removed
+  RecentEvents::Tail tail;                   // null unless its events have had a reader
+  std::unique_ptr<EventsByRevision> erased;  // until they are committed; see EventPublisher
+  std::unique_ptr<std::string> view;         // as JSON; null or empty: none
 };
 
 // Each database has a commit in flight for both, so that a large state or event delays only its

@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "base/model/journal.hpp"
+#include "core/journal/unsent_events.hpp"
 #include "runtime/catalog/catalog.hpp"
 #include "runtime/durable/durable_table.hpp"
 #include "runtime/durable/store_link.hpp"
@@ -11,10 +12,9 @@
 
 namespace shardbus::runtime {
 
-// A waiting entity costs a range of revisions, however many events it has, so no writer ever waits
-// for a subscriber. Events that have left the entity's tail meanwhile are read from the store.
-// An erase does not wait either, so the unsent events that it deletes are kept in memory instead.
-// A committed event is true whoever owns its shard, so these reads need no lease.
+// Unsent events wait in memory, so nothing that happens to their entity or shard can lose them.
+// When that is full, an entity costs only a range of revisions, so no writer ever waits for a
+// subscriber. A committed event is true whoever owns its shard, so reading those needs no lease.
 class EventPublisher {
  public:
   static constexpr std::size_t kWaitingMax = 262144;  // entities
@@ -28,8 +28,7 @@ class EventPublisher {
   }
   // The write's last revision is an erase, which has not deleted the write's events yet.
   void on_erased(Record& record, const store::EntityWrite& write) const;
-  // Before the record's tail sees the write. `time_ms` is that of the commit, or 0 if it is
-  // unknown.
+  // `time_ms` is that of the commit, or 0 if it is unknown.
   void on_committed(Record& record, const store::EntityWrite& write, std::uint64_t epoch,
                     std::int64_t time_ms);
   // The lowest revision that may still have to be read; UINT64_MAX if there is none.
@@ -39,35 +38,30 @@ class EventPublisher {
 
  private:
   struct Unsent {
-    std::uint64_t first = 0, last = 0;      // revisions
+    Unsent(std::uint64_t after, std::size_t& bytes) : events(after, bytes) {}
+
+    core::UnsentEvents events;
     std::uint32_t shard = 0, database = 0;  // of the last commit
-    std::weak_ptr<const Record> record{};
-    ErasedEvents erased{};
   };
   using Entities = std::map<std::pair<std::string, std::string>, Unsent>;  // by type and id
-  struct Read {
-    Entities::iterator entity;
-    std::uint64_t last = 0;
-  };
   // Each entity is in one queue, or in one read.
   struct Queue {
     std::deque<Entities::iterator> entities;
     bool busy = false;
   };
 
-  void keep(Unsent& unsent, ErasedEvents events);
-  std::size_t send_erased(Entities::value_type& entity);
   void warn_of_unknown_types() const;
-  void send_reads(std::uint32_t database, Queue& queue);
-  void on_slice(const Read& read, const JournalSlice& slice);
+  void send(std::uint32_t database, Queue& queue);
+  void on_slice(Entities::iterator entity, const JournalSlice& slice);
+  void requeue(Entities::iterator entity);
 
   DataContext& context_;
   const Catalog& catalog_;
   StoreLink& link_;
   EventSink& sink_;
+  std::size_t kept_bytes_ = 0;  // of `waiting_`
   Entities waiting_;
   std::map<std::uint32_t, Queue> queues_;  // by database
-  std::size_t erased_bytes_ = 0;           // of `waiting_`
   std::uint64_t leases_lost_ = 0;
   bool had_subscribers_ = false;
   std::set<std::string> without_events_;  // listed types that have been warned of

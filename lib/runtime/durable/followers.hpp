@@ -33,12 +33,14 @@ class Followers {
 
   // The shard may still lack its lease. After an error, the ask has not been answered.
   Status on_ask(DurableShard& shard, const wire::Message& ask);
-  // Whether the entity's next events are likely to be read, by a follower or for the PUB port.
+  // Whether the entity's next events are likely to be read by a follower.
   [[nodiscard]] bool follows(const Record& record) const {
-    return entities_.contains({record.shard.entities.key(), record.id}) ||
-           (publisher_ && publisher_->publishes(record));
+    return entities_.contains({record.shard.entities.key(), record.id});
   }
-  // See EventPublisher for these two.
+  // See EventPublisher for these three.
+  [[nodiscard]] bool publishes(const Record& record) const {
+    return publisher_ && publisher_->publishes(record);
+  }
   void on_erased(Record& record, const store::EntityWrite& write) const {
     if (publisher_) publisher_->on_erased(record, write);
   }

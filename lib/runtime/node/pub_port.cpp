@@ -82,6 +82,7 @@ void PubPort::close_revoked() {
 }
 
 void PubPort::close(milliseconds linger) {
+  if (!is_idle() || linger == milliseconds(0)) lose_count();
   const std::lock_guard lock(mutex_);
   send_heartbeats();
   socket_.close(linger);

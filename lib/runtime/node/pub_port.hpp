@@ -22,7 +22,8 @@ class PubPort final : public EventSink {
   void service(Time now);
   void close_revoked();
   [[nodiscard]] bool is_idle() const { return waiting_ == 0; }
-  // Sends a last heartbeat. See PubSocket::close.
+  // Sends a last heartbeat. That is of another run if events are left, or if there is no time to
+  // linger, because commits may then be under way. See PubSocket::close.
   void close(milliseconds linger);
   void add_counters(std::map<std::string, std::uint64_t>& counters) const;
 

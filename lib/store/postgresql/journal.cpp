@@ -148,9 +148,10 @@ std::vector<JournalSlice> read_journal_slices(
 }
 
 // The round trip delays the commit's replies, which only a large commit makes up for. It asks one
-// of the events, because a move between databases also changes the time in `writers`.
-std::int64_t read_commit_time(Connection& db, const Commit& commit,
-                              const std::vector<Outcome>& outcomes,
+// of the events if there are any, because a move between databases also changes the time in
+// `writers`.
+std::int64_t read_commit_time(Connection& db, const std::string& cluster, const Commit& commit,
+                              const std::vector<Outcome>& outcomes, TimeWanted wanted,
                               const std::function<std::int64_t(const std::string&)>& number_of) {
   constexpr std::size_t kFewestEvents = 32;
   std::size_t events = 0;
@@ -164,7 +165,14 @@ std::int64_t read_commit_time(Connection& db, const Commit& commit,
       sample = &write;
     }
   }
-  if (sample == nullptr || events < kFewestEvents) return 0;
+  if (events < kFewestEvents && wanted != TimeWanted::always) return 0;
+  if (sample == nullptr) {
+    Rows row = db.query(
+        "SELECT time_ms FROM shardbus.writers "
+        "WHERE (writer, cluster, number) = ($1::bigint, $2, $3::bigint)",
+        {commit.writer, cluster, commit.number});
+    return row.next() ? row.i64(0) : 0;
+  }
   Rows row = db.query_with_new_plan(
       "SELECT time_ms FROM shardbus.events "
       "WHERE (type, id, revision, epoch) = ($1::bigint, $2, $3::bigint, $4::bigint)",

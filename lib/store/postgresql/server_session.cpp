@@ -191,8 +191,9 @@ class ServerSession final : public Session {
     return outcomes;
   }
 
-  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes) override {
-    return read_commit_time(*db_, commit, outcomes,
+  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes,
+                           TimeWanted wanted) override {
+    return read_commit_time(*db_, options_.cluster, commit, outcomes, wanted,
                             [this](const std::string& name) { return type(name); });
   }
 

@@ -104,7 +104,8 @@ class FileSession final : public Session {
     return outcomes;
   }
 
-  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& /*all*/) override {
+  std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& /*all*/,
+                           TimeWanted /*wanted*/) override {
     return writer_.number(
         "SELECT time_ms FROM writers WHERE cluster = ? AND writer = ? AND number = ?",
         {options_.cluster, commit.writer, commit.number});
