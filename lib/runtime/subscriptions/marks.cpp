@@ -76,8 +76,8 @@ Status Marks::unpark(Record& record, const Delivery& command, std::string_view n
   if (skips && failure.generation < generation) {
     return {Errc::invalid_argument,
             source +
-                " waits for a replay, which would undo this skip; resume the subscription, "
-                "and skip once the source is parked again"};
+                " waits for a replay, which would undo this skip; resume the subscription or "
+                "retry the source, and skip once it is parked again"};
   }
   failure.skips = failure.skips || skips;
   failure.time_ms = 0;
