@@ -41,14 +41,14 @@ def test_parked_sources_stay_text_and_their_commands_work(browser: Browser, tmp_
         browser.wait_for_row("#subscriptions", Receiver="ledger", Source="account",
                              Method="record", Parked="13", **{"Waiting events": "26"})
         rows = {row["Source"]: row for row in browser.table("#parked")}
-        assert "zero byte" in rows.pop(r"account/pause\x00x")["Give up"]
+        assert "--hex ledger account 70617573650078" in rows[r"account/pause\x00x"]["Give up"]
         browser.find("#parked button").send_keys(Keys.TAB)
         selected = browser.run("return getSelection().toString()")
         assert selected == browser.table("#parked")[0]["Retry now"]
         paste(node, selected)
         for row in rows.values():
             paste(node, row["Give up"])
-        wait_for_parked(node, 1)
+        wait_for_parked(node, 0)
         assert browser.messages() == []
 
 

@@ -9,6 +9,9 @@ const PLAIN = /^[\w.,:/%+@-]+$/;
 /** @param {Bytes} value */
 const bytesOf = (value) => parseName(showName(value));
 
+/** For the option --hex. @param {Bytes} value */
+export const hexWord = (value) => bytesOf(value).map(hexOf).join("");
+
 /** Gives one word of visible ASCII that the shell reads as these bytes. @param {number[]} bytes */
 function shellWord(bytes) {
   const text = String.fromCharCode(...bytes);

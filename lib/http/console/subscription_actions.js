@@ -2,7 +2,7 @@
 
 import { post, reasonOf } from "./api.js";
 import { find, setText } from "./dom.js";
-import { shardbusctl } from "./shell.js";
+import { hexWord, shardbusctl } from "./shell.js";
 import { nameOf } from "./subscription_report.js";
 import { showName } from "./text.js";
 
@@ -44,10 +44,13 @@ export const commandColumn = (title, changeOf) => ({
   kind: "command",
   text(row) {
     const { action, id, revision, notice } = changeOf(row);
-    const words = [row.receiver, row.source, id, revision?.toString()]
+    /** @param {Bytes | undefined} source */
+    const words = (source) => [row.receiver, row.source, source, revision?.toString()]
       .flatMap((word) => (word === undefined ? [] : [word]));
     const command = `subscriptions ${action}${notice ? ` --notice ${notice}` : ""}`;
-    return shardbusctl(command, words) ?? "A shell cannot pass a zero byte.";
+    return shardbusctl(command, words(id))
+      ?? shardbusctl(`${command} --hex`, words(hexWord(id ?? "")))
+      ?? "A shell cannot pass a zero byte.";
   },
 });
 
