@@ -141,3 +141,14 @@ def test_erased_events_wait_while_a_stalled_subscriber_fills_the_port(cluster, s
         node.ask("order", f"{value:02}", "erase")
     assert numbers(reader, 75) == list(range(75))
     assert node.counter("pub_skipped") == 0
+
+
+def test_an_erase_is_not_counted_while_nobody_subscribes(cluster, sockets):
+    node = start(cluster)
+    node.ask("order", "a", "close", {"value": 1})
+    node.ask("order", "a", "add", {"value": 2})
+    node.ask("order", "a", "erase")
+    heartbeats = sockets.sub(node.daemon, "$heartbeat/order/").socket
+    while (frames := heartbeats.recv_multipart())[0] != b"$heartbeat/order/":
+        pass
+    assert msgpack.unpackb(frames[2]) == 2

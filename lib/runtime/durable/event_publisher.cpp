@@ -17,13 +17,13 @@ EventsByRevision take_erased(Record& record, std::uint64_t last) {
 }  // namespace
 
 void EventPublisher::on_erased(Record& record, const store::EntityWrite& write) const {
-  if (!publishes(record)) return;
+  if (!sink_.takes(record.shard.type())) return;
   if (record.erased == nullptr) record.erased = std::make_unique<EventsByRevision>();
   EventsByRevision& erased = *record.erased;
   // The events before an earlier erase may still be in the write, for a subscription.
   const std::uint64_t known = erased.empty() ? 0 : erased.rbegin()->first;
   for (auto event = write.events.rbegin(); event != write.events.rend(); ++event) {
-    if (event->revision <= known) break;
+    if (event->revision <= known || !sink_.has_subscribers()) break;
     erased.try_emplace(event->revision, *event);
   }
   erased.try_emplace(write.revision);
@@ -41,7 +41,9 @@ void EventPublisher::on_committed(Record& record, const store::EntityWrite& writ
         LogLevel::warn, "pub.no_events",
         "type=" + type + " stores no events; give it that persistence, or take it off pub_type");
   }
-  const std::uint64_t count = write.revision - write.expected_revision;
+  const auto erases = std::ranges::count_if(erased, [](const auto& one) { return !one.second; });
+  const std::uint64_t count =
+      write.revision - write.expected_revision - static_cast<std::uint64_t>(erases);
   if (!sink_.has_subscribers()) return sink_.skip(type, count, {});
   const auto [entity, added] =
       waiting_.try_emplace({type, record.id}, write.expected_revision, kept_bytes_);
