@@ -6,14 +6,11 @@
 #include "base/invariant.hpp"
 
 namespace shardbus::core {
-namespace {
 
-std::size_t memory_of_kept(const std::optional<store::Event>& event) {
+std::size_t UnsentEvents::Kept::memory() const {
   constexpr std::size_t kNodeBytes = 40;  // with the key
-  return kNodeBytes + sizeof event + (event ? event->data.size() : 0);
+  return kNodeBytes + sizeof(Kept) + (event ? event->data.size() : 0);
 }
-
-}  // namespace
 
 bool UnsentEvents::add(std::uint64_t after, std::uint64_t last, std::size_t bytes_max) {
   invariant(after < last, "a commit to send has a revision");
@@ -24,9 +21,7 @@ bool UnsentEvents::add(std::uint64_t after, std::uint64_t last, std::size_t byte
     read_to_ = 0;
     return false;
   }
-  for (std::uint64_t others = before + 1; others <= after; ++others) {
-    if (!keep(others, std::nullopt, bytes_max)) break;
-  }
+  if (before < after) insert(before + 1, {after}, bytes_max);
   return true;
 }
 
@@ -34,21 +29,25 @@ bool UnsentEvents::keep(std::uint64_t revision, std::optional<store::Event>&& ev
                         std::size_t bytes_max) {
   invariant(first_ <= revision && read_to_ < revision && revision <= last_,
             "a kept revision is of the last commit");
-  const std::size_t bytes = memory_of_kept(event);
+  return insert(revision, {revision, std::move(event)}, bytes_max);
+}
+
+bool UnsentEvents::insert(std::uint64_t first, Kept&& kept, std::size_t bytes_max) {
+  const std::size_t bytes = kept.memory();
   if (bytes_ + bytes > bytes_max) return false;
-  if (kept_.try_emplace(revision, std::move(event)).second) bytes_ += bytes;
+  if (kept_.try_emplace(first, std::move(kept)).second) bytes_ += bytes;
   return true;
 }
 
 UnsentEvents::Taken UnsentEvents::take(std::uint64_t most) {
   invariant(read_to_ == 0, "no event passes a read");
   Taken taken;
-  for (; taken.revisions < most && !kept_.empty() && kept_.begin()->first == first_; ++first_) {
-    std::optional<store::Event>& event = kept_.begin()->second;
-    bytes_ -= memory_of_kept(event);
-    if (event) taken.events.push_back(std::move(*event));
+  for (; taken.steps < most && !kept_.empty() && kept_.begin()->first == first_; ++taken.steps) {
+    Kept& next = kept_.begin()->second;
+    bytes_ -= next.memory();
+    first_ = next.last + 1;
+    if (next.event) taken.events.push_back(std::move(*next.event));
     kept_.erase(kept_.begin());
-    ++taken.revisions;
   }
   return taken;
 }
@@ -69,7 +68,10 @@ std::optional<std::uint64_t> UnsentEvents::end_read(std::span<const store::Event
 
 void UnsentEvents::forget_after(std::uint64_t revision) {
   for (auto one = kept_.upper_bound(revision); one != kept_.end(); one = kept_.erase(one))
-    bytes_ -= memory_of_kept(one->second);
+    bytes_ -= one->second.memory();
+  if (kept_.empty()) return;
+  std::uint64_t& last = kept_.rbegin()->second.last;
+  last = std::min(last, revision);
 }
 
 }  // namespace shardbus::core

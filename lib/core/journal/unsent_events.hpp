@@ -16,7 +16,7 @@ class UnsentEvents {
  public:
   struct Taken {
     std::vector<store::Event> events;
-    std::uint64_t revisions = 0;  // including those without an event
+    std::uint64_t steps = 0;  // the events, and the runs of revisions without one
   };
 
   // `bytes` counts the memory of all instances, and must outlive them.
@@ -33,7 +33,7 @@ class UnsentEvents {
   // For a revision of that commit; that of an erase has no event. False: it does not fit.
   bool keep(std::uint64_t revision, std::optional<store::Event>&& event, std::size_t bytes_max);
 
-  // Takes up to `most` of the next revisions, as far as they were kept. Not during a read.
+  // Takes what is next as far as it was kept, in up to `most` steps. Not during a read.
   Taken take(std::uint64_t most);
   // Gives the last revision to read, from `first`, which must be one that was not kept.
   std::uint64_t begin_read(std::uint64_t most);
@@ -45,11 +45,20 @@ class UnsentEvents {
   [[nodiscard]] bool empty() const { return first_ > last_; }
 
  private:
+  // An event, or the revisions up to `last` that have none to send.
+  struct Kept {
+    std::uint64_t last = 0;
+    std::optional<store::Event> event{};
+
+    [[nodiscard]] std::size_t memory() const;
+  };
+
+  bool insert(std::uint64_t first, Kept&& kept, std::size_t bytes_max);
   void forget_after(std::uint64_t revision);
 
   std::uint64_t first_, last_;
-  std::uint64_t read_to_ = 0;  // 0 without a read, or if that is outdated
-  std::map<std::uint64_t, std::optional<store::Event>> kept_;
+  std::uint64_t read_to_ = 0;           // 0 without a read, or if that is outdated
+  std::map<std::uint64_t, Kept> kept_;  // by first revision
   std::size_t& bytes_;
 };
 

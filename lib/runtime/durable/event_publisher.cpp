@@ -54,15 +54,16 @@ void EventPublisher::on_committed(Record& record, const store::EntityWrite& writ
   Unsent& unsent = entity->second;
   unsent.shard = shard.number;
   unsent.database = shard.database;
+  // What a read of the store cannot make up for gets twice the room.
   const std::size_t bytes_max = context_.config.buffered_bytes / 4;
-  if (!unsent.events.add(write.expected_revision, write.revision, bytes_max)) sink_.lose_count();
+  if (!unsent.events.add(write.expected_revision, write.revision, 2 * bytes_max))
+    sink_.lose_count();
   const auto committed = [&](store::Event event) {
     event.epoch = epoch;
     event.time_ms = time_ms;
     return event;
   };
-  // The store may have no copy of an erased event, so these get more room. Only the cursor of a
-  // stored event is ever checked, so the others can do without a time.
+  // Only the cursor of a stored event is ever checked, so the others can do without a time.
   for (auto& [revision, event] : erased) {
     if (event && time_ms == 0 && revision > write.remove_events_to) continue;
     if (event) event = committed(std::move(*event));
@@ -125,7 +126,7 @@ void EventPublisher::send(std::uint32_t database, Queue& queue) {
     queue.entities.pop_front();
     auto& [name, unsent] = *entity;
     const core::UnsentEvents::Taken taken = unsent.events.take(room);
-    room -= taken.revisions;
+    room -= taken.steps;
     if (!taken.events.empty()) sink_.publish(name.first, name.second, taken.events);
     if (unsent.events.empty() || room == 0 || unsent.database != database) {
       requeue(entity);

@@ -36,6 +36,17 @@ TEST(UnsentEvents, PassOverTheRevisionsOfAnotherNode) {
   EXPECT_TRUE(unsent.empty());
 }
 
+TEST(UnsentEvents, PassOverALongAbsenceWithLittleMemory) {
+  std::size_t bytes = 0;
+  UnsentEvents unsent(0, bytes);
+  commit(unsent, 0, 1);
+  commit(unsent, 1'000'000, 1'000'001);
+  EXPECT_LT(bytes, 1000U);
+  EXPECT_FALSE(commit(unsent, 500'000, 500'001));  // some of the other node's commits were lost
+  EXPECT_EQ(take_all(unsent), (Revisions{1, 500'001}));
+  EXPECT_TRUE(unsent.empty());
+}
+
 TEST(UnsentEvents, ForgetLostCommitsAndTheirRead) {
   std::size_t bytes = 0;
   UnsentEvents unsent(9, bytes);
@@ -79,7 +90,7 @@ TEST(UnsentEvents, ComeOutOnceAndInOrderWithLittleMemory) {
     const UnsentEvents::Taken taken = unsent.take(most);
     from_memory += taken.events.size();
     add_revisions(sent, taken.events);
-    if (unsent.empty() || taken.revisions == most) continue;
+    if (unsent.empty() || taken.steps == most) continue;
     const std::uint64_t first = unsent.first();
     const std::uint64_t found = random.between(first, unsent.begin_read(most));
     may_commit();
