@@ -66,9 +66,10 @@ def test_a_new_after_applies_to_a_source_whose_first_event_has_failed(node, old,
             await_row(node, "copy", state="running")
             post(room, 3)
             await_row(node, "copy", parked=1)
+            operate(node, "pause", "copy", "room")
+            assert kept(node, "copy", "a") == []  # behind any retry that was on its way
     finally:
         broken.clear()
-    operate(node, "pause", "copy", "room")
     with hosting(node, archive("copy", "room", after=new)):
         await_row(node, "copy", after=str(new))
         operate(node, "resume", "copy", "room")
