@@ -15,6 +15,7 @@ Result<std::unique_ptr<PullSocket>> PullSocket::bind(ZmqContext& context, const 
   pull->socket_ = std::move(*socket);
   pull->socket_.set(zmq::sockopt::rcvhwm, 0);  // the relay bounds what it gets
   pull->socket_.set(zmq::sockopt::rcvbuf, 128 << 10);
+  pull->socket_.set(zmq::sockopt::handshake_ivl, 0);  // its time would run during a pause
   pull->guard_ = guard;
   if (guard != nullptr) {
     Result<Monitor> monitor = guard->protect(pull->socket_, Port::pull);
@@ -28,9 +29,12 @@ Result<std::unique_ptr<PullSocket>> PullSocket::bind(ZmqContext& context, const 
     self.pushers_[alias] = {alias, peer};
     if (self.guard_ != nullptr) self.guard_->note_alias(alias, peer);
   };
-  pull->relay_ = std::make_unique<TcpRelay>(
-      TcpRelay::Options{parse_endpoint(pull->inner_endpoint_).value().port, connections,
-                        2 * kFrameBytesMax, on_opened});
+  // ZMTP's greeting and CURVE's WELCOME. A sender writes no message before the READY that follows,
+  // and without keys anybody may hold a connection anyway.
+  constexpr std::size_t kBeforeReady = 64 + 170;
+  pull->relay_ = std::make_unique<TcpRelay>(TcpRelay::Options{
+      parse_endpoint(pull->inner_endpoint_).value().port, connections, 2 * kFrameBytesMax,
+      guard != nullptr && guard->keyed() ? kBeforeReady + 1 : 0, on_opened});
   const Result<Endpoint> bound = pull->relay_->listen(endpoint);
   if (!bound) return bound.error();
   pull->endpoint_ = bound->text();

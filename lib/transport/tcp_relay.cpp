@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <system_error>
@@ -65,6 +66,7 @@ Result<Endpoint> TcpRelay::listen(Endpoint endpoint) {
 std::vector<TcpRelay::Ended> TcpRelay::step(Time now) {
   std::vector<Ended> ended;
   if (listen_again_ <= now && poller_.add(listener_, os::Interest::input)) listen_again_ = kNever;
+  if (options_.handshake_bytes > 0) expire_handshakes(now);
   os::Events<64> events;
   const int count = poller_.wait(events, 0);
   for (int i = 0; i < count; ++i) {
@@ -101,6 +103,7 @@ void TcpRelay::accept_some(Time now, std::vector<Ended>& ended) {
       continue;
     }
     Connection& connection = connections_[name.alias] = {name, outer, inner};
+    connection.opened = stepped_for_;
     by_descriptor_[outer] = by_descriptor_[inner] = &connection;
     watch(connection);
     options_.on_opened(name.alias, name.peer);
@@ -162,6 +165,7 @@ bool TcpRelay::pass_out(Connection& connection) {
   }
   const ssize_t got = ::recv(connection.inner, buffer_.data(), buffer_.size(), 0);
   if (got <= 0) return would_block(got);
+  connection.answered += static_cast<std::size_t>(got);
   const ssize_t sent =
       ::send(connection.outer, buffer_.data(), static_cast<std::size_t>(got), MSG_NOSIGNAL);
   if (would_block(sent) || (sent >= 0 && sent < got)) finish(connection, Ending::by_listener);
@@ -220,6 +224,19 @@ void TcpRelay::wind_down(Time now) {
   for (auto& [alias, connection] : connections_) {
     ::shutdown(connection.outer, SHUT_WR);
     connection.heard = now;
+  }
+}
+
+void TcpRelay::expire_handshakes(Time now) {
+  constexpr Duration kLongestStep = std::chrono::milliseconds(200);
+  constexpr Duration kHandshake = std::chrono::seconds(5), kPeriod = std::chrono::seconds(1);
+  stepped_for_ += std::min(now - std::exchange(last_step_, now), kLongestStep);
+  if (stepped_for_ < next_expiry_) return;
+  next_expiry_ = stepped_for_ + kPeriod;
+  for (auto& [alias, connection] : connections_) {
+    if (connection.answered < options_.handshake_bytes &&
+        connection.opened + kHandshake <= stepped_for_)
+      finish(connection, Ending::by_listener);
   }
 }
 

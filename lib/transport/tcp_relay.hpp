@@ -29,6 +29,8 @@ class TcpRelay {
     std::uint16_t inner_port = 0;   // on 127.0.0.1
     std::size_t connections = 0;    // more are closed at once
     std::size_t message_bytes = 0;  // that a connection may send between two calls of `on_message`
+    // A connection ends unless the listener has sent it this much after 5 s of steps.
+    std::size_t handshake_bytes = 0;
     std::function<void(const std::string& alias, const std::string& peer)> on_opened{};
   };
   enum class Ending : std::uint8_t { orderly, by_listener, too_long, no_room };
@@ -66,7 +68,9 @@ class TcpRelay {
     bool finished = false;          // nothing more is read from `outer`
     bool watched = false;           // `outer` is in the poller
     std::size_t since_message = 0;  // bytes
+    std::size_t answered = 0;       // bytes
     Time heard{};
+    Duration opened{};  // see `stepped_for_`
   };
 
   void accept_some(Time now, std::vector<Ended>& ended);
@@ -78,12 +82,15 @@ class TcpRelay {
   void watch(Connection& connection);
   Ended remove(Connection& connection);
   void finish_silent(Time now);
+  void expire_handshakes(Time now);
 
   const Options options_;
   os::Poller poller_;
   int listener_ = -1;
   Time listen_again_ = kNever;  // after the descriptors have run out
   std::uint32_t aliases_ = 0;
+  Time last_step_{};
+  Duration stepped_for_{}, next_expiry_{};         // This clock stands while nothing is read.
   std::map<std::string, Connection> connections_;  // by alias
   std::unordered_map<int, Connection*> by_descriptor_;
   std::vector<char> buffer_ = std::vector<char>(std::size_t{64} << 10);
