@@ -1,10 +1,18 @@
 #include "transport/pub_socket.hpp"
 
 #include <poll.h>
+#include <algorithm>
 
 #include "transport/curve.hpp"
 
 namespace shardbus::transport {
+namespace {
+
+constexpr std::size_t kUnreadBytesMax = std::size_t{64} << 20;
+// For each subscriber. ZeroMQ drops further ones.
+constexpr std::size_t kUnreadMessagesMax = 65536;
+
+}  // namespace
 
 Status PubSocket::bind(ZmqContext& context, const std::string& endpoint, Guard* guard,
                        std::size_t connections) {
@@ -14,7 +22,7 @@ Status PubSocket::bind(ZmqContext& context, const std::string& endpoint, Guard* 
   if (!socket) return socket.error();
   socket_ = std::move(*socket);
   socket_.set(zmq::sockopt::xpub_verbose, true);
-  socket_.set(zmq::sockopt::sndhwm, kMessagesMax);
+  socket_.set(zmq::sockopt::sndhwm, static_cast<int>(kUnreadMessagesMax));
   guard_ = guard;
   connections_ = connections;
   if (guard != nullptr) {
@@ -29,17 +37,31 @@ Status PubSocket::bind(ZmqContext& context, const std::string& endpoint, Guard* 
 }
 
 void PubSocket::send(std::string_view topic, std::string_view header, std::string_view body) {
-  constexpr std::size_t kCountedFrom = 256;  // kMessagesMax bounds the smaller ones
-  (void)try_send(socket_, topic, true);
+  constexpr std::size_t kCountedFrom = 256;  // their number bounds the smaller ones
+  (void)(window_ == SIZE_MAX ? try_send(socket_, topic, true)
+                             : try_begin_counted(socket_, topic, messages_));
   (void)try_send(socket_, header, true);
   (void)(body.size() < kCountedFrom ? try_send(socket_, body)
                                     : try_send_counted(socket_, body, queued_));
 }
 
+bool PubSocket::is_filled_to(std::size_t fraction) const {
+  return *queued_ >= kUnreadBytesMax / fraction || *messages_ >= window_ / fraction;
+}
+
+// The subscribers share the bytes of a message, but each has its three frames in a queue of its
+// own.
+void PubSocket::fit_window() {
+  constexpr std::size_t kQueuesBytes = std::size_t{256} << 20, kSmallestWindow = 4096;
+  const std::size_t each = 3 * sizeof(zmq_msg_t) * std::max<std::size_t>(subscribers_.size(), 1);
+  const std::size_t fitting = std::max(kQueuesBytes / each, kSmallestWindow);
+  window_ = fitting < kUnreadMessagesMax ? fitting : SIZE_MAX;
+}
+
 PubSocket::News PubSocket::service(Time now) {
   read_subscriptions();
-  const milliseconds interval(queued_bytes() < kBytesMax / 2 ? 1000 : 100);
-  if (now - looked_ >= interval) look_at_connections(now);
+  if (now - looked_ >= milliseconds(is_filled_to(2) ? 100 : 1000)) look_at_connections(now);
+  fit_window();
   return std::exchange(news_, {});
 }
 
@@ -68,18 +90,28 @@ void PubSocket::read_subscriptions() {
   }
 }
 
-// ZeroMQ does not say whose queue holds the memory, but that one's connection is full too.
+// ZeroMQ does not say whose queue holds the memory, but that one's connection is full too. A
+// message is freed only when all who hold it have gone, so each further look cuts twice as many.
 void PubSocket::look_at_connections(Time now) {
   looked_ = now;
   std::erase_if(subscribers_, [](const auto& entry) { return entry.second.accepted.ended(); });
-  Subscriber* slowest = nullptr;
+  std::vector<Subscriber*> slow;
   for (auto& [descriptor, one] : subscribers_) {
     pollfd room{descriptor, POLLOUT, 0};
     one.full_since = poll(&room, 1, 0) == 0 ? std::min(one.full_since, now) : kNever;
-    if (one.full_since < (slowest == nullptr ? now : slowest->full_since)) slowest = &one;
+    if (one.full_since < now && !one.is_cut) slow.push_back(&one);
   }
-  if (slowest != nullptr && queued_bytes() >= kBytesMax)
-    cut(*slowest, "64 MiB of events are unread; read faster, or follow the entities instead");
+  if (slow.empty() || has_room()) {
+    next_cuts_ = 1;
+    return;
+  }
+  std::ranges::sort(slow, {}, &Subscriber::full_since);
+  slow.resize(std::min(slow.size(), next_cuts_));
+  next_cuts_ = 2 * slow.size();
+  const std::string unread =
+      queued_bytes() >= kUnreadBytesMax ? "64 MiB of" : std::to_string(*messages_);
+  for (Subscriber* const one : slow)
+    cut(*one, unread + " events are unread; read faster, or follow the entities instead");
 }
 
 void PubSocket::cut(Subscriber& subscriber, const std::string& why) {

@@ -1,7 +1,7 @@
 // A bound PUB socket for an application's subscribers, which bounds the memory that they can take.
 // It is an XPUB, because only a subscription tells of a connection and its key.
 //
-// Threads: one at a time, but `queued_bytes` from any.
+// Threads: one at a time, but `queued_bytes` and `has_room` from any.
 #pragma once
 
 #include <vector>
@@ -12,11 +12,6 @@ namespace shardbus::transport {
 
 class PubSocket {
  public:
-  // Of large frames that some subscriber has yet to receive. At this size, send no more.
-  static constexpr std::size_t kBytesMax = std::size_t{64} << 20;
-  // For each subscriber. ZeroMQ drops further ones.
-  static constexpr int kMessagesMax = 65536;
-
   struct News {
     bool subscribed = false;
     std::vector<std::string> cuts;  // whom it has disconnected, and why
@@ -34,7 +29,10 @@ class PubSocket {
   void close(milliseconds linger);
 
   [[nodiscard]] std::size_t subscribers() const { return subscribers_.size(); }
+  // Of large frames that some subscriber has yet to receive.
   [[nodiscard]] std::size_t queued_bytes() const { return *queued_; }
+  // Send no more events while this is false.
+  [[nodiscard]] bool has_room() const { return !is_filled_to(1); }
   [[nodiscard]] const std::string& endpoint() const { return endpoint_; }
 
  private:
@@ -46,6 +44,9 @@ class PubSocket {
     bool is_cut = false;
   };
 
+  // Whether either limit is reached, if divided by `fraction`.
+  [[nodiscard]] bool is_filled_to(std::size_t fraction) const;
+  void fit_window();
   void read_subscriptions();
   void look_at_connections(Time now);
   void cut(Subscriber& subscriber, const std::string& why);
@@ -57,6 +58,10 @@ class PubSocket {
   std::size_t connections_ = 0;
   std::string endpoint_;
   const QueuedBytes queued_ = std::make_shared<std::atomic<std::size_t>>(0);
+  // With many subscribers, the messages that any of them has yet to receive, and their limit.
+  const QueuedBytes messages_ = std::make_shared<std::atomic<std::size_t>>(0);
+  std::atomic<std::size_t> window_{SIZE_MAX};
+  std::size_t next_cuts_ = 1;
   std::map<int, Subscriber> subscribers_;  // by descriptor
   News news_;
   Time looked_{};

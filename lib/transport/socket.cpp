@@ -55,6 +55,34 @@ void set_network_options(Socket& socket, SocketKind kind) {
   }
 }
 
+Sent send_with_weight(Socket& socket, std::string_view bytes, const QueuedBytes& queued,
+                      std::size_t weight, zmq::send_flags flags) {
+  struct Counted {
+    std::string bytes;
+    QueuedBytes queued;
+    std::size_t weight;
+  };
+  const auto release = [](void* /*data*/, void* hint) {  // on any thread
+#ifdef __SANITIZE_THREAD__  // it cannot see the fences of libzmq's queue
+    __tsan_acquire(hint);
+#endif
+    const std::unique_ptr<Counted> counted(static_cast<Counted*>(hint));
+    *counted->queued -= counted->weight;
+  };
+  auto counted = std::make_unique<Counted>(Counted{std::string(bytes), queued, weight});
+  bool taken = false;
+  Frame frame(counted->bytes.data(), bytes.size(), release, counted.get());
+  Counted* const handed = counted.release();
+  *handed->queued += weight;
+#ifdef __SANITIZE_THREAD__
+  __tsan_release(handed);
+#endif
+  const int error =
+      error_of([&] { taken = socket.send(frame, flags | zmq::send_flags::dontwait).has_value(); });
+  if (error != 0) return Sent::gone;
+  return taken ? Sent::yes : Sent::full;
+}
+
 }  // namespace
 
 Result<Socket> open_socket(ZmqContext& context, SocketKind kind, IoThread thread,
@@ -120,29 +148,11 @@ Sent try_send(Socket& socket, std::string_view bytes, bool more) {
 }
 
 Sent try_send_counted(Socket& socket, std::string_view bytes, const QueuedBytes& queued) {
-  struct Counted {
-    std::string bytes;
-    QueuedBytes queued;
-  };
-  const auto release = [](void* /*data*/, void* hint) {  // on any thread
-#ifdef __SANITIZE_THREAD__  // it cannot see the fences of libzmq's queue
-    __tsan_acquire(hint);
-#endif
-    const std::unique_ptr<Counted> counted(static_cast<Counted*>(hint));
-    *counted->queued -= counted->bytes.size();
-  };
-  auto counted = std::make_unique<Counted>(Counted{std::string(bytes), queued});
-  bool taken = false;
-  Frame frame(counted->bytes.data(), bytes.size(), release, counted.get());
-  Counted* const handed = counted.release();
-  *handed->queued += bytes.size();
-#ifdef __SANITIZE_THREAD__
-  __tsan_release(handed);
-#endif
-  const int error =
-      error_of([&] { taken = socket.send(frame, zmq::send_flags::dontwait).has_value(); });
-  if (error != 0) return Sent::gone;
-  return taken ? Sent::yes : Sent::full;
+  return send_with_weight(socket, bytes, queued, bytes.size(), zmq::send_flags::none);
+}
+
+Sent try_begin_counted(Socket& socket, std::string_view bytes, const QueuedBytes& queued) {
+  return send_with_weight(socket, bytes, queued, 1, zmq::send_flags::sndmore);
 }
 
 bool try_receive(Socket& socket, Frame& frame) {

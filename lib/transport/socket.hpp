@@ -45,6 +45,8 @@ Sent try_send(Socket& socket, std::string_view bytes, bool more = false);
 // Adds the frame's size to `queued` until ZeroMQ has written or discarded it.
 using QueuedBytes = std::shared_ptr<std::atomic<std::size_t>>;
 Sent try_send_counted(Socket& socket, std::string_view bytes, const QueuedBytes& queued);
+// Likewise, but it adds 1, and further frames of the message follow.
+Sent try_begin_counted(Socket& socket, std::string_view bytes, const QueuedBytes& queued);
 // False: nothing there.
 bool try_receive(Socket& socket, Frame& frame);
 // Drops what is left of a message whose last received frame had `more()`; returns how many.

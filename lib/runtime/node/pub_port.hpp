@@ -30,9 +30,7 @@ class PubPort final : public EventSink {
   [[nodiscard]] bool takes(std::string_view type) const override { return counts_.contains(type); }
   [[nodiscard]] std::vector<std::string> types() const override;
   [[nodiscard]] bool has_subscribers() const override { return subscribers_ > 0; }
-  [[nodiscard]] bool has_room() const override {
-    return socket_.queued_bytes() < transport::PubSocket::kBytesMax;
-  }
+  [[nodiscard]] bool has_room() const override { return socket_.has_room(); }
   void publish(const std::string& type, std::string_view id,
                std::span<const store::Event> events) override;
   void skip(const std::string& type, std::uint64_t events, std::string_view why) override;
