@@ -3,35 +3,8 @@
 import msgpack
 import pytest
 import shardbus
-from plain import flags
+from orders import Order, numbers, start
 from waiting import wait_until
-
-
-@shardbus.define("order", shards=4)
-class Order:
-    state: int
-
-    def __init__(self, ctx):
-        self.ctx, self.state = ctx, 0
-
-    def apply(self, _event):
-        self.state += 1
-
-    def add(self, value: int, padding: int = 0):
-        self.ctx.emit([value, bytes(padding)])
-
-    def add_megabytes(self, count: int, erases: bool = False):
-        for value in range(count):
-            self.add(value, 1_000_000)
-        if erases:
-            self.erase()
-
-    def close(self, value: int):
-        self.add(value)
-        self.ctx.erase()
-
-    def erase(self):
-        self.ctx.erase()
 
 
 @shardbus.define("audit", shards=4)
@@ -41,17 +14,6 @@ class Audit:
     @shardbus.subscribes("order")
     def record(self, _item):
         self.state += 1
-
-
-def start(cluster, store="memory", classes=(Order,)):
-    node = cluster.add("a", *flags(store), "--pub-type", "order")
-    cluster.worker(node, list(classes))
-    cluster.wait(types=["order"])
-    return node
-
-
-def numbers(reader, count):
-    return [value[0] for value in reader.values(count)]
 
 
 def test_the_last_event_of_an_erasing_handler_is_sent(cluster, sockets, store):
@@ -68,7 +30,7 @@ def test_the_last_event_of_an_erasing_handler_is_sent(cluster, sockets, store):
 
 @pytest.mark.parametrize("classes", [(Order,), (Order, Audit)])
 def test_bursts_with_erases_and_reused_ids_are_sent_whole(cluster, sockets, store, classes):
-    node = start(cluster, store, classes)
+    node = start(cluster, store, classes=classes)
     reader, sender = sockets.sub(node.daemon, "order/"), sockets.push(node.daemon)
     ids = [f"{number:02}".encode() for number in range(30)]
     for value in range(40):

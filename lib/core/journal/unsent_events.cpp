@@ -42,7 +42,7 @@ bool UnsentEvents::insert(std::uint64_t first, Kept&& kept, std::size_t bytes_ma
 UnsentEvents::Taken UnsentEvents::take(std::uint64_t most) {
   invariant(read_to_ == 0, "no event passes a read");
   Taken taken;
-  for (; taken.steps < most && !kept_.empty() && kept_.begin()->first == first_; ++taken.steps) {
+  for (; taken.steps < most && is_first_kept(); ++taken.steps) {
     Kept& next = kept_.begin()->second;
     bytes_ -= next.memory();
     first_ = next.last + 1;

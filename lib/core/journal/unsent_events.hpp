@@ -42,6 +42,9 @@ class UnsentEvents {
   std::optional<std::uint64_t> end_read(std::span<const store::Event> events);
 
   [[nodiscard]] std::uint64_t first() const { return first_; }
+  [[nodiscard]] bool is_first_kept() const {
+    return !kept_.empty() && kept_.begin()->first == first_;
+  }
   [[nodiscard]] bool empty() const { return first_ > last_; }
 
  private:

@@ -10,6 +10,12 @@ std::size_t writes_of(const store::Commit& commit) {
   return writes;
 }
 
+bool has_erased_events(const Record& record) {
+  return record.erased != nullptr && std::ranges::any_of(*record.erased, [](const auto& one) {
+           return one.second.has_value();
+         });
+}
+
 void take_back(Batch& batch, const store::ShardCommit& sent) {
   batch.writes.insert(batch.writes.begin(), sent.writes.begin(), sent.writes.end());
 }
@@ -126,7 +132,7 @@ TimeWanted Committer::time_wanted() const {
     const std::vector<store::EntityWrite>& writes = commit_->shards[i].writes;
     for (std::size_t at = 0; at < writes.size(); ++at) {
       const Record& record = *batch.records[at].lock();
-      const bool has_events = !writes[at].events.empty() || record.erased != nullptr;
+      const bool has_events = !writes[at].events.empty() || has_erased_events(record);
       if (has_events && parts_.followers.publishes(record)) return TimeWanted::always;
       if (wanted == TimeWanted::never && has_readers(record, writes[at]))
         wanted = TimeWanted::if_cheap;

@@ -5,6 +5,8 @@
 namespace shardbus::runtime {
 namespace {
 
+constexpr std::uint64_t kEventsPerStep = 4096;
+
 EventsByRevision take_erased(Record& record, std::uint64_t last) {
   EventsByRevision taken;
   if (record.erased == nullptr) return taken;
@@ -53,7 +55,8 @@ void EventPublisher::on_committed(Record& record, const store::EntityWrite& writ
   }
   Unsent& unsent = entity->second;
   unsent.shard = shard.number;
-  unsent.database = shard.database;
+  for (const store::Event& event : write.events)
+    unsent.largest = std::max(unsent.largest, event.data.size());
   // What a read of the store cannot make up for gets twice the room.
   const std::size_t bytes_max = context_.config.buffered_bytes / 4;
   if (!unsent.events.add(write.expected_revision, write.revision, 2 * bytes_max))
@@ -72,7 +75,7 @@ void EventPublisher::on_committed(Record& record, const store::EntityWrite& writ
   for (const store::Event& event : write.events) {
     if (time_ms == 0 || !unsent.events.keep(event.revision, committed(event), bytes_max)) break;
   }
-  if (added) queues_[shard.database].entities.push_back(entity);
+  if (added) requeue(entity);
   sink_.set_waiting(waiting_.size());
 }
 
@@ -100,41 +103,60 @@ void EventPublisher::step() {
   // A commit whose outcome is unknown ends its lease.
   const std::uint64_t lost = context_.counted(Count::leases_lost);
   if (std::exchange(leases_lost_, lost) != lost) sink_.lose_count();
-  for (auto& [database, queue] : queues_) {
-    if (!queue.busy && !queue.entities.empty() && sink_.has_room()) send(database, queue);
+  if (!kept_.empty()) send_kept();
+  for (auto& [database, reads] : reads_) {
+    if (reads.may_begin() && sink_.has_room()) read(database, reads);
   }
 }
 
 Time EventPublisher::next_deadline() const {
   constexpr Duration kRoomCheck = milliseconds(5);
   if (leases_lost_ != context_.counted(Count::leases_lost)) return context_.now;
-  const bool may_read = std::ranges::any_of(
-      queues_, [](const auto& one) { return !one.second.busy && !one.second.entities.empty(); });
-  if (!may_read) return kNever;
+  const auto may_read = [](const auto& one) { return one.second.may_begin(); };
+  if (kept_.empty() && std::ranges::none_of(reads_, may_read)) return kNever;
   return sink_.has_room() ? context_.now : context_.now + kRoomCheck;
 }
 
-// One read at a time leaves the other connections to commits and loads.
-void EventPublisher::send(std::uint32_t database, Queue& queue) {
-  constexpr std::size_t kEntitiesPerCall = 256;
-  constexpr std::uint64_t kEventsPerCall = 4096;
-  std::vector<Entities::iterator> reads;
-  JournalRead journals;
-  std::uint64_t room = kEventsPerCall;
-  while (!queue.entities.empty() && reads.size() < kEntitiesPerCall && room > 0) {
-    const Entities::iterator entity = queue.entities.front();
-    queue.entities.pop_front();
+// The shard may have moved since the commit.
+std::uint32_t EventPublisher::database_of(Entities::iterator entity) const {
+  const DatabaseSet* const databases = link_.databases();
+  return databases == nullptr ? 0 : databases->home(entity->first.first, entity->second.shard);
+}
+
+void EventPublisher::send_kept() {
+  for (std::uint64_t room = kEventsPerStep; room > 0 && !kept_.empty() && sink_.has_room();) {
+    const Entities::iterator entity = kept_.front();
+    kept_.pop_front();
     auto& [name, unsent] = *entity;
     const core::UnsentEvents::Taken taken = unsent.events.take(room);
     room -= taken.steps;
     if (!taken.events.empty()) sink_.publish(name.first, name.second, taken.events);
-    if (unsent.events.empty() || room == 0 || unsent.database != database) {
+    requeue(entity);
+  }
+  sink_.set_waiting(waiting_.size());
+}
+
+// One read at a time leaves the other connections to commits and loads.
+void EventPublisher::read(std::uint32_t database, Reads& reads) {
+  constexpr std::size_t kEntitiesPerCall = 256, kBytesPerCall = std::size_t{8} << 20;
+  std::vector<Entities::iterator> readers;
+  JournalRead journals;
+  std::uint64_t room = kEventsPerStep;
+  std::size_t bytes = 0;  // at most
+  while (!reads.entities.empty() && readers.size() < kEntitiesPerCall && room > 0 &&
+         bytes < kBytesPerCall) {
+    const Entities::iterator entity = reads.entities.front();
+    reads.entities.pop_front();
+    auto& [name, unsent] = *entity;
+    if (unsent.events.is_first_kept() || database_of(entity) != database) {
       requeue(entity);
       continue;
     }
     const std::uint64_t first = unsent.events.first(), last = unsent.events.begin_read(room);
     room -= last - first + 1;
-    reads.push_back(entity);
+    bytes += std::min<std::size_t>((last - first + 1) * unsent.largest,
+                                   JournalRange::kBytes + 2 * unsent.largest);
+    readers.push_back(entity);
     journals.add({.entity = {name.first, name.second, unsent.shard},
                   .lowest = first,
                   .highest = last,
@@ -142,13 +164,13 @@ void EventPublisher::send(std::uint32_t database, Queue& queue) {
                   .events_suffice = true},
                  nullptr);
   }
-  queue.busy = true;
-  auto done = [this, &queue,
-               reads = std::move(reads)](const Result<std::vector<JournalSlice>>& slices) {
-    queue.busy = false;
+  reads.busy = true;
+  auto done = [this, &reads,
+               readers = std::move(readers)](const Result<std::vector<JournalSlice>>& slices) {
+    reads.busy = false;
     const JournalSlice failed{.fault = slices ? Status() : slices.error()};
-    for (std::size_t i = 0; i < reads.size(); ++i)
-      on_slice(reads[i], slices ? slices->at(i) : failed);
+    for (std::size_t i = 0; i < readers.size(); ++i)
+      on_slice(readers[i], slices ? slices->at(i) : failed);
     sink_.set_waiting(waiting_.size());
   };
   std::move(journals).send(link_, database, std::move(done));
@@ -171,8 +193,8 @@ void EventPublisher::on_slice(Entities::iterator entity, const JournalSlice& sli
 // Or forgets it, if nothing is left to send.
 void EventPublisher::requeue(Entities::iterator entity) {
   const Unsent& unsent = entity->second;
-  if (!unsent.events.empty()) return queues_[unsent.database].entities.push_back(entity);
-  waiting_.erase(entity);
+  if (unsent.events.empty()) return (void)waiting_.erase(entity);
+  (unsent.events.is_first_kept() ? kept_ : reads_[database_of(entity)].entities).push_back(entity);
 }
 
 }  // namespace shardbus::runtime

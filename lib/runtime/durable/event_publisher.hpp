@@ -41,17 +41,21 @@ class EventPublisher {
     Unsent(std::uint64_t after, std::size_t& bytes) : events(after, bytes) {}
 
     core::UnsentEvents events;
-    std::uint32_t shard = 0, database = 0;  // of the last commit
+    std::uint32_t shard = 0;  // of the last commit
+    std::size_t largest = 0;  // the bytes of any of its events
   };
   using Entities = std::map<std::pair<std::string, std::string>, Unsent>;  // by type and id
-  // Each entity is in one queue, or in one read.
-  struct Queue {
+  struct Reads {
+    [[nodiscard]] bool may_begin() const { return !busy && !entities.empty(); }
+
     std::deque<Entities::iterator> entities;
     bool busy = false;
   };
 
   void warn_of_unknown_types() const;
-  void send(std::uint32_t database, Queue& queue);
+  [[nodiscard]] std::uint32_t database_of(Entities::iterator entity) const;
+  void send_kept();
+  void read(std::uint32_t database, Reads& reads);
   void on_slice(Entities::iterator entity, const JournalSlice& slice);
   void requeue(Entities::iterator entity);
 
@@ -61,7 +65,9 @@ class EventPublisher {
   EventSink& sink_;
   std::size_t kept_bytes_ = 0;  // of `waiting_`
   Entities waiting_;
-  std::map<std::uint32_t, Queue> queues_;  // by database
+  // Each entity is in one of these queues, or in one read. So no read delays what is in memory.
+  std::deque<Entities::iterator> kept_;
+  std::map<std::uint32_t, Reads> reads_;  // by database
   std::uint64_t leases_lost_ = 0;
   bool had_subscribers_ = false;
   std::set<std::string> without_events_;  // listed types that have been warned of
