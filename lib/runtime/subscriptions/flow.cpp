@@ -147,7 +147,9 @@ void Flow::pace(const LanePtr& lane) {
     queue(lane);
 }
 
+// A suspension can last, and the operator sees only the stored marks meanwhile.
 void Flow::drop(Lane& lane) {
+  if (suspended_ && lane.has_unsaved_progress && lane.record.shard.serves()) save(lane);
   parts_.table.may_evict(lane.record);
   EntityPositions::find(lane.record, subscription_.receiver)->lane.reset();
 }
@@ -333,6 +335,9 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
   if (round.applied == round.size.events) return carry_on(lane);
   if (!round.reported) return on_error(lane, round);
   progress.confirm(*round.reported);
+  // Later events of the round have moved that cursor. Another such round would outdate its report
+  // too.
+  if (round.acknowledged > round.applied) progress.limit = 1;
   Mark& mark = mark_of(*lane);
   mark.acknowledged = std::min(mark.acknowledged, progress.cursor.at.revision);
   queue(lane);
@@ -346,9 +351,14 @@ void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms)
   mark.since_ms = std::max(mark.since_ms, time_ms);
   mark.failure.reset();
   const bool stays = lane.lingers || revision < lane.record.stored.revision;
-  if (!is_urgent && (!stays || parts_.context.now < lane.saved + 2 * kMarkPeriod)) return;
+  lane.has_unsaved_progress = true;
+  if (is_urgent || (stays && lane.saved + 2 * kMarkPeriod <= parts_.context.now)) save(lane);
+}
+
+void Flow::save(Lane& lane) {
   lane.saved = parts_.context.now;
-  marks_.save(lane.record, mark);
+  lane.has_unsaved_progress = false;
+  marks_.save(lane.record, mark_of(lane));
 }
 
 void Flow::on_error(const LanePtr& lane, const Round& round) {

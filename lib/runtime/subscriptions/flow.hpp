@@ -24,6 +24,7 @@ struct Lane {
   std::uint64_t delivered = 0;  // the receiver lacks nothing up to this revision
   Backoff backoff{};
   bool lingers = false;  // the source is being written, so its mark may be needed again
+  bool has_unsaved_progress = false;
 };
 
 // Each source has one round of deliveries on its way, and a failing one holds up no other. Events
@@ -87,6 +88,7 @@ class Flow : public std::enable_shared_from_this<Flow> {
   void on_answer(Round& round);
   void on_round(const LanePtr& lane, const Round& round);
   void on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms);
+  void save(Lane& lane);
   void on_error(const LanePtr& lane, const Round& round);
   void back_off(const LanePtr& lane) { sleep(lane, lane->backoff.next_delay()); }
   void sleep(const LanePtr& lane, Duration time);

@@ -1,0 +1,68 @@
+"""The list of subscriptions counts what a slow receiver has got so far."""
+
+import json
+import threading
+import time
+
+import shardbus
+from archives import await_row, operate
+from cluster import PATIENT, Cluster
+from ports import free_address
+from rooms import TIMEOUT, Room, post
+from waiting import wait_until
+
+EVENTS = 3000
+
+
+def begin_delivery(cluster, node, before_event):
+    @shardbus.define("archive", shards=1)
+    class Archive:
+        state: int = 0
+
+        @shardbus.subscribes("room")
+        def record(self, item):
+            before_event(item.revision)
+            assert item.revision == self.state + 1
+            self.state += 1
+
+    cluster.worker(node, [Room, Archive])
+    operate(node, "wait", "archive", "room")
+    post(node.client.entity("room", "a"), *range(EVENTS))
+
+
+def undelivered(node):
+    return await_row(node, "archive")["events"]
+
+
+def applied(node):
+    done = node.ctl("--json", "state", "archive", "a")
+    return json.loads(done.stdout)["revision"] if done.returncode == 0 else 0
+
+
+def test_a_source_catches_up_with_a_receiver_that_is_ahead_of_its_mark(tmp_path):
+    restarted, hurries = threading.Event(), threading.Event()
+
+    def before_event(revision):
+        assert revision <= 5 or restarted.wait(TIMEOUT)
+        hurries.wait(0.02)
+
+    with Cluster(*PATIENT, "--store", f"sqlite:{tmp_path}/db") as cluster:
+        node = cluster.add("a", listen=free_address())
+        begin_delivery(cluster, node, before_event)
+        wait_until(lambda: applied(node) == 5)
+        node.restart()
+        restarted.set()
+        wait_until(lambda: undelivered(node) < EVENTS - 32)
+        assert undelivered(node) > 0
+        hurries.set()
+        operate(node, "wait", "archive", "room")
+        assert applied(node) == EVENTS
+
+
+def test_a_pause_stores_how_far_the_receiver_has_come():
+    with Cluster(*PATIENT, "--store", "memory") as cluster:
+        node = cluster.add("a")
+        begin_delivery(cluster, node, lambda _: time.sleep(0.02))
+        wait_until(lambda: applied(node) > 32)
+        operate(node, "pause", "archive", "room")
+        wait_until(lambda: undelivered(node) + applied(node) == EVENTS)
