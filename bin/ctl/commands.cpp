@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "common/duration.hpp"
+#include "ctl/id_argument.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/inspect.hpp"
 #include "ctl/latency.hpp"
@@ -74,7 +75,7 @@ struct EntityArguments {
   std::string type, id, method, json = "null";
   milliseconds timeout{5000};
   std::string operation;
-  bool iso_times = false;
+  bool iso_times = false, hex = false;
 };
 
 void add_entity(CLI::App& command, EntityArguments& arguments) {
@@ -177,6 +178,10 @@ void add_enqueue(CLI::App& app, const Globals& globals) {
       fail({error.code(),
             error.text() + " " + details->dump(-1, ' ', false, Json::error_handler_t::replace)});
   }
+  if (error.code() == shardbus::Errc::no_such_type && given.type == "topic") {
+    throw Failure{Exit::failed, error.message(), error,
+                  "for the built-in topics, start shardbusd with --builtin-topic true"};
+  }
   const bool builtin = given.type == "counter" || given.type == "kv" || given.type == "echo";
   if (error.code() != shardbus::Errc::decode_failed || !builtin) fail(error);
   fail(Exit::failed, error.message() + "; it had no effect");
@@ -230,9 +235,11 @@ void add_purge(CLI::App& app, const Globals& globals) {
   CLI::App& command =
       add_command(app, "purge", "Erase a durable entity, its stored replies and dead letters.");
   add_entity(command, *arguments);
+  command.add_flag("--hex", arguments->hex, "ID is hexadecimal.");
   on_parsed(command, arguments, [&globals](const EntityArguments& given) {
+    const std::string id = bytes_of_id(id_argument(given.id, given.hex));
     const std::string payload(
-        shardbus::pack(std::map<std::string, std::string>{{"type", given.type}, {"id", given.id}}));
+        shardbus::pack(std::map<std::string, std::string>{{"type", given.type}, {"id", id}}));
     const Json purged = Session(globals).ask({kNodeType, "", "purge", payload}, globals.timeout);
     print(globals, purged, [](const Json& result) {
       return std::string(result.at("state") == true ? "purged" : "it had no state") +

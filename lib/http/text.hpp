@@ -5,10 +5,12 @@
 #include <string>
 #include <string_view>
 
+#include "wire/text.hpp"
+
 namespace shardbus::http {
 
-// Replaces each byte that is not part of a UTF-8 character by \xNN.
-std::string as_utf8(std::string_view bytes);
+using wire::as_utf8;
+
 std::string to_hex(std::string_view bytes);
 std::optional<std::string> from_hex(std::string_view hex);
 // Short enough for an error text.

@@ -73,4 +73,17 @@ std::string_view clean_text(std::string_view text, std::string& scratch) {
   return scratch;
 }
 
+std::string as_utf8(std::string_view bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string text;
+  while (!bytes.empty()) {
+    const std::size_t length = character(bytes);
+    const auto first = static_cast<unsigned char>(bytes.front());
+    length > 0 ? text.append(bytes.substr(0, length))
+               : text.append({'\\', 'x', kDigits[first >> 4], kDigits[first & 15]});
+    bytes.remove_prefix(length > 0 ? length : 1);
+  }
+  return text;
+}
+
 }  // namespace shardbus::wire

@@ -19,5 +19,7 @@ inline bool valid_utf8(std::string_view text) noexcept {
 // `text` as it may be sent: valid, at most kTextBytesMax long, cut between characters. Bytes that
 // are not UTF-8 become '?'. `scratch` holds the result where it differs from the input.
 std::string_view clean_text(std::string_view text, std::string& scratch);
+// Replaces each byte that is not part of a UTF-8 character by \xNN.
+std::string as_utf8(std::string_view bytes);
 
 }  // namespace shardbus::wire

@@ -109,6 +109,15 @@ def test_a_purge_leaves_nothing_and_repeats_still_do_not_run(url, active):
         assert "not durable" in node.ctl("purge", "counter", "ann").stderr
 
 
+def test_an_id_with_a_zero_byte_is_purged_by_its_hexadecimal_form(tmp_path):
+    with clinic(f"sqlite:{tmp_path}/a.db") as node:
+        for name in ("a\0b", "610062"):
+            node.ask("patient", name, "note", {"key": "first", "text": SECRET})
+        assert node.ctl("purge", "--hex", "patient", "61006").returncode == 2
+        assert node.ctl_json("purge", "--hex", "patient", "610062")["state"]
+        assert [node.ask("patient", name, "size") for name in ("a\0b", "610062")] == [0, 1]
+
+
 def test_a_purge_covers_the_copy_that_a_move_has_kept(several):
     with clinic(several.first.url) as node:
         admit(node, "ann", SECRET)

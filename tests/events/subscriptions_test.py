@@ -352,7 +352,9 @@ def test_a_source_whose_id_fits_no_argument_can_be_skipped(node, rooms):
         command = "subscriptions skip --hex tolerant nameless 610062 1"
         assert command in node.ctl("subscriptions").stdout
         assert node.ctl(*command.replace("610062", "61006").split()).returncode == 2
-        node.ctl_json(*command.split())
+        other = node.ctl(*command.replace("610062", "61ff62").split())
+        assert r"nameless/a\xffb is not parked" in other.stderr
+        assert r"revision 1 of nameless/a\x00b for tolerant" in node.ctl(*command.split()).stdout
         await_kept(node, "tolerant", "a\0b", [2])
 
 

@@ -25,6 +25,7 @@ def test_topics_and_ports_are_off_by_default(cluster):
     node = cluster.add("a", "--store", "memory")
     assert node.owners("counter") and not node.owners("topic")
     assert not {"pull", "pub"} & set(node.daemon.fields)
+    assert "--builtin-topic true" in node.ctl("ask", "topic", "a", "publish").stderr
 
 
 @pytest.mark.parametrize(("given", "named"), [

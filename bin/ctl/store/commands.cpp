@@ -6,10 +6,10 @@
 
 #include "ctl/databases/commands.hpp"
 #include "ctl/dead_letters/command.hpp"
+#include "ctl/id_argument.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/store/backup.hpp"
-#include "ctl/store/id_argument.hpp"
 #include "ctl/store/listing.hpp"
 #include "ctl/store/queues.hpp"
 #include "ctl/store/reader.hpp"

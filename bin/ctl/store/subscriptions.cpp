@@ -2,14 +2,13 @@
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
-#include <shardbus/codec.hpp>
 #include <thread>
 
 #include "ctl/confirmation.hpp"
+#include "ctl/id_argument.hpp"
 #include "ctl/id_text.hpp"
 #include "ctl/operate.hpp"
 #include "ctl/render.hpp"
-#include "ctl/store/id_argument.hpp"
 
 namespace shardbusctl {
 namespace {
@@ -21,7 +20,7 @@ struct SubscriptionArguments {
   [[nodiscard]] std::string parked_name() const {
     std::string event = revision == 0 ? "" : "revision " + std::to_string(revision) + " of ";
     if (!notice.empty()) event = "the notice " + notice + " at " + event;
-    return printable(event + source + "/" + id + " for " + receiver);
+    return printable(event + source + "/" + bytes_of_id(id_argument(id, hex)) + " for " + receiver);
   }
   [[nodiscard]] Json request() const {
     return {{"receiver", id_json(receiver)}, {"source", id_json(source)}};
@@ -52,10 +51,6 @@ constexpr std::array<SubscriptionAction, 7> kSubscriptionActions{{
     {"remove", "End a subscription that no running release declares.", "removed",
      "its undelivered events may then be trimmed"},
 }};
-
-std::string bytes_of_id(const Json& id) {
-  return shardbus::unpack<std::string>(json_to_msgpack(id.dump()).value()).value();
-}
 
 // Only an administrator may see the ids and errors of parked sources.
 Json subscriptions_of(Session& session) {

@@ -50,9 +50,7 @@ void Marks::set_origin(Record& record, const Subscription& subscription, Origin 
 Status Marks::unpark(Record& record, const Delivery& command, std::string_view notice,
                      std::uint64_t generation) {
   EntityPositions::Marked* const marked = EntityPositions::find(record, command.name);
-  std::string scratch;
-  const std::string source =
-      record.shard.type() + "/" + std::string(wire::clean_text(record.id, scratch));
+  const std::string source = record.shard.type() + "/" + wire::as_utf8(record.id);
   if (marked == nullptr || !marked->mark.failure) {
     return {Errc::invalid_argument, source + " is not parked for " + std::string(command.name) +
                                         "; `shardbusctl subscriptions` lists the sources that are"};

@@ -228,7 +228,8 @@ void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
                   "` is no action; use pause, resume, replay, recheck, remove, retry or skip"};
     } else if (keeper_.declared(*one) != nullptr) {
       return {Errc::invalid_argument, "a running release of " + one->receiver +
-                                          " declares it; deploy one without it first, or pause it"};
+                                          " declares it; deploy one without it first. To stop only "
+                                          "its deliveries, use `pause` instead"};
     } else {
       one->removed = true;
     }
