@@ -85,7 +85,8 @@ func checkReload(v reflect.Value, encoded []byte) error {
 	loaded := reflect.New(v.Type())
 	if err := storing.decode(encoded, loaded.Interface()); err != nil {
 		return fmt.Errorf("this %v could not be loaded (%s); store a valid value, or correct "+
-			"its Marshal and Unmarshal methods", v.Type(), strings.TrimSuffix(err.Error(), orUpgrade))
+			"its Marshal and Unmarshal methods", v.Type(),
+			strings.TrimSuffix(strings.TrimSuffix(err.Error(), orUpgrade), orFit))
 	}
 	if !(comparison{pairs: map[[2]any]bool{}}).equal(v, loaded.Elem()) {
 		return fmt.Errorf("this %v would come back changed; correct its Marshal and Unmarshal "+

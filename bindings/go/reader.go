@@ -12,6 +12,9 @@ import (
 
 const orUpgrade = "; restore the type that stored it, or raise Version and convert it in an Upgrade"
 
+// Followers and subscribers get events as they were stored, so no Upgrade can help them.
+const orFit = "; read it as a type that fits, and add any new kind to its Variant"
+
 // An announced length alone never allocates more items than this.
 const maxPreallocated = 256
 
@@ -41,7 +44,9 @@ func (r *reader) peek() (form, error) {
 
 // refuse adds the remedy.
 func (r *reader) refuse(format string, args ...any) error {
-	if r.exact {
+	if r.named {
+		format += orFit
+	} else if r.exact {
 		format += orUpgrade
 	}
 	return fmt.Errorf(format, args...)

@@ -99,6 +99,9 @@ type Type[S any] struct {
 	// Indexes has the fields of each index on the view, named as in a query: "a.b" is nested.
 	Indexes [][]string
 
+	KeepEvents  int  // events kept behind the latest snapshot; default: all; negative: none
+	LeasedReads bool // a read trusts the shard's lease, and does not wait for the store
+
 	handlers       map[string]handler
 	events         *eventCodec
 	replacedEvents reflect.Type
@@ -411,6 +414,14 @@ func (t *Type[S]) behaviour() map[string]any {
 		"max_concurrency": t.MaxConcurrency}
 	if t.RestartOnFailure {
 		keys["on_failure"] = 1
+	}
+	if t.KeepEvents > 0 {
+		keys["keep_events"] = t.KeepEvents
+	} else if t.KeepEvents < 0 {
+		keys["keep_events"] = 0
+	}
+	if t.LeasedReads {
+		keys["reads"] = 1
 	}
 	return keys
 }

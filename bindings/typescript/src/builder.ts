@@ -70,7 +70,8 @@ export class Builder {
   }
 
   #misfit(value: unknown, why: string, ...further: unknown[]): Error {
-    const remedy = this.rules.followed ? "read it with an eventShape that fits"
+    const remedy = this.rules.followed
+      ? "read it with an eventShape that fits, or add it to a subscription's events"
       : this.#stored ? "raise version and convert it in upgradeState or upgradeEvent"
       : "change what is sent, or the declaration";
     return this.#path.error(value instanceof Entries ? new Map(value.pairs) : value,

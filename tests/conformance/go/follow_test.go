@@ -20,10 +20,13 @@ type room struct {
 	ref shardbus.Ref
 }
 
-func roomOfThree(t *testing.T) room {
+func roomOfThree(t *testing.T, changes ...func(*shardbus.Type[roomState])) room {
 	check(t, shardbus.Variant(map[string]roomEvent{"Said": roomSaid{}, "Left": roomLeft{}}))
 	hosted := &shardbus.Type[roomState]{Persistence: shardbus.PersistEvents}
 	shardbus.Apply(hosted, func(state *roomState, _ roomEvent) { state.Count++ })
+	for _, change := range changes {
+		change(hosted)
+	}
 	n := startNode(t, storeFlag(t))
 	s := newHarness(t, n, hosted)
 	r := room{s, connect(t, n.address).Entity(s.name, s.id)}
@@ -107,6 +110,20 @@ func TestFollowOutlastsATimeoutButNotCloseOrALostPosition(t *testing.T) {
 	}
 }
 
+func TestKeepEventsTrimsTheHistoryAtASnapshot(t *testing.T) {
+	for keep, want := range map[int]int{0: 11, 2: 3, -1: 1} {
+		r := roomOfThree(t, func(hosted *shardbus.Type[roomState]) {
+			hosted.SnapshotEvery, hosted.KeepEvents, hosted.LeasedReads = 10, keep, keep == 2
+		})
+		r.say(7)
+		r.say(1)
+		page, err := shardbus.History[roomSaid](patience(t), r.ref,
+			shardbus.HistoryOptions{After: shardbus.AtOldest})
+		check(t, err)
+		same(t, len(page), want)
+	}
+}
+
 func TestFollowTellsKindsApartAndPassesAMisfit(t *testing.T) {
 	r, ctx := roomOfThree(t), patience(t)
 	r.emit(roomLeft{4, 1})
@@ -120,7 +137,7 @@ func TestFollowTellsKindsApartAndPassesAMisfit(t *testing.T) {
 	type Left struct{ Number int } // of an earlier release, and in no Variant
 	follower := shardbus.Follow[Left](r.ref, "2")
 	defer follower.Close()
-	failsWith(t, errorOnly(follower.Next(ctx)), "decode_failed", "event 3")
+	failsWith(t, errorOnly(follower.Next(ctx)), "decode_failed", "event 3", "read it as a type")
 	item, err := follower.Next(ctx)
 	check(t, err)
 	same(t, item.Event, Left{4})
