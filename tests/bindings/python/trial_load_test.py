@@ -1,5 +1,6 @@
 """A `load` that rebuilds plain values is accepted, and one that does not is noticed."""
 
+import dataclasses
 import enum
 import queue
 from collections import Counter, defaultdict
@@ -81,6 +82,30 @@ def test_a_load_is_followed_into_an_object_that_holds_the_state(value, caplog):
 
     with logging_once(caplog, "self.state.value has the type"):
         saved(Delegating, state=Cell(value))
+
+
+def test_a_record_that_load_leaves_plain_may_have_other_attributes(caplog):
+    @dataclasses.dataclass
+    class Square:
+        side: int
+
+        def __post_init__(self):
+            self.cache = {}
+
+    class Copying(assigning()):
+        def load(self, state):
+            self.state = list(state)
+
+    class Rebuilding(assigning()):
+        def load(self, state):
+            self.state = [Square(**one) for one in state]
+
+    with logging_once(caplog, "would come back as dict"):
+        assert recovered(Copying, state=[Square(2)]).state == [{"side": 2}]
+    filled = Square(2)
+    filled.cache["area"] = 4
+    with pytest.raises(Refused, match="cache is not a field"):
+        saved(Rebuilding, state=[filled])
 
 
 def test_a_trial_neither_uses_a_resource_nor_waits_for_one():

@@ -81,14 +81,19 @@ class Trials:
             before = types.SimpleNamespace(**attributes_of(entity))
             unwritten = {one.path[-1] for one in losses if one.loss is Loss.ATTRIBUTE}
             given = [None, *(setting_of(one.new) for one in losses if one.loss is Loss.SETTING)]
+            converted: set[Path] = set()
             for found in differences(before, types.SimpleNamespace(**after)):
                 if found.loss is Loss.SETTING and setting_of(found.new) not in given:
                     continue  # `load` chose it
+                if found.loss is Loss.ATTRIBUTE and found.path[0] in converted:
+                    continue  # its record may come back as a map of its fields
                 # Other differences are the choice of `load`, such as a cache that it resets.
                 if (form := _form_of(found.old)) and (
                         found.path[-1] in unwritten if found.loss is Loss.ATTRIBUTE
-                        else form == _form_of(found.new)) and not allows(found):
-                    return found
+                        else form == _form_of(found.new)):
+                    if not allows(found):
+                        return found
+                    converted.add(found.path)
         self._count += 1
         self._passed.update(self._cases(losses))
         return None
