@@ -192,11 +192,16 @@ def test_a_clock_that_jumps_ahead_before_the_list_is_stored_loses_no_event(pair)
     assert pair.delivered() == ["wanted"]
 
 
-def test_another_write_of_the_list_does_not_store_the_start_too_soon(pair):
+def move_to_a_clock_that_is_behind(pair):
     second = pair.add_database()
     pair.order("move", "room", "--to", "second")
     second.step(-10_000)
     post(pair.room)
+    return second
+
+
+def test_another_write_of_the_list_does_not_store_the_start_too_soon(pair):
+    second = move_to_a_clock_that_is_behind(pair)
     pair.first.hold_leases("$subscriptions")
     pair.cluster.worker(pair.node, [archive("copy", "brief")])
     pair.first.await_held_call()
@@ -211,10 +216,7 @@ def test_another_write_of_the_list_does_not_store_the_start_too_soon(pair):
 
 
 def test_a_database_that_fails_to_tell_its_time_is_asked_again(pair):
-    second = pair.add_database()
-    pair.order("move", "room", "--to", "second")
-    second.step(-10_000)
-    post(pair.room)
+    second = move_to_a_clock_that_is_behind(pair)
     pair.first.hold_leases("$subscriptions")
     with second.failing():
         pair.cluster.worker(pair.node, [Late])
@@ -227,10 +229,7 @@ def test_a_database_that_fails_to_tell_its_time_is_asked_again(pair):
 
 @pytest.mark.parametrize("pair", ["8s"], indirect=True)
 def test_the_clocks_are_read_after_an_outage_that_outlasts_the_wait(pair):
-    second = pair.add_database()
-    pair.order("move", "room", "--to", "second")
-    second.step(-10_000)
-    post(pair.room)
+    second = move_to_a_clock_that_is_behind(pair)
     pair.first.refuse_leases("$subscriptions")
     with second.failing():
         pair.cluster.worker(pair.node, [Late])
