@@ -335,9 +335,9 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
   if (round.applied == round.size.events) return carry_on(lane);
   if (!round.reported) return on_error(lane, round);
   progress.confirm(*round.reported);
-  // Later events of the round have moved that cursor. Another such round would outdate its report
-  // too.
-  if (round.acknowledged > round.applied) progress.limit = 1;
+  // Later events of the round may have moved that cursor. Another such round would outdate its own
+  // report too, and so would never be acknowledged.
+  if (round.applied + 1 < round.size.events) progress.limit = 1;
   Mark& mark = mark_of(*lane);
   mark.acknowledged = std::min(mark.acknowledged, progress.cursor.at.revision);
   queue(lane);
@@ -345,7 +345,7 @@ void Flow::on_round(const LanePtr& lane, const Round& round) {
 
 void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms) {
   Mark& mark = mark_of(lane);
-  const bool is_urgent = mark.failure || revision < mark.acknowledged;
+  const bool is_urgent = suspended_ || mark.failure || revision < mark.acknowledged;
   lane.backoff.on_progress();
   lane.delivered = mark.acknowledged = revision;
   mark.since_ms = std::max(mark.since_ms, time_ms);
