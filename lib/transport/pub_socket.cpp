@@ -12,6 +12,13 @@ constexpr std::size_t kUnreadBytesMax = std::size_t{64} << 20;
 // For each subscriber. ZeroMQ drops further ones.
 constexpr std::size_t kUnreadMessagesMax = 65536;
 
+// Subscribers share the bytes of a message, but each has its three frames in a queue of its own.
+std::size_t messages_for(std::size_t subscribers) {
+  constexpr std::size_t kQueuesBytes = std::size_t{256} << 20, kFewest = 4096;
+  const std::size_t each = 3 * sizeof(zmq_msg_t) * std::max<std::size_t>(subscribers, 1);
+  return std::max(kQueuesBytes / each, kFewest);
+}
+
 }  // namespace
 
 Status PubSocket::bind(ZmqContext& context, const std::string& endpoint, Guard* guard,
@@ -45,23 +52,20 @@ void PubSocket::send(std::string_view topic, std::string_view header, std::strin
                                     : try_send_counted(socket_, body, queued_));
 }
 
-bool PubSocket::is_filled_to(std::size_t fraction) const {
-  return *queued_ >= kUnreadBytesMax / fraction || *messages_ >= window_ / fraction;
-}
-
-// The subscribers share the bytes of a message, but each has its three frames in a queue of its
-// own.
-void PubSocket::fit_window() {
-  constexpr std::size_t kQueuesBytes = std::size_t{256} << 20, kSmallestWindow = 4096;
-  const std::size_t each = 3 * sizeof(zmq_msg_t) * std::max<std::size_t>(subscribers_.size(), 1);
-  const std::size_t fitting = std::max(kQueuesBytes / each, kSmallestWindow);
-  window_ = fitting < kUnreadMessagesMax ? fitting : SIZE_MAX;
+bool PubSocket::has_room() const {
+  return *queued_ < kUnreadBytesMax && *messages_ < window_;
 }
 
 PubSocket::News PubSocket::service(Time now) {
   read_subscriptions();
-  if (now - looked_ >= milliseconds(is_filled_to(2) ? 100 : 1000)) look_at_connections(now);
-  fit_window();
+  const std::size_t for_all = messages_for(subscribers_.size());
+  const bool fills = *queued_ >= kUnreadBytesMax / 2 || *messages_ >= for_all / 2;
+  if (now - looked_ >= milliseconds(fills ? 100 : 1000)) look_at_connections(now);
+  if (for_all >= kUnreadMessagesMax) {
+    window_ = SIZE_MAX;
+  } else if (window_ == SIZE_MAX) {
+    window_ = for_all;
+  }
   return std::exchange(news_, {});
 }
 
@@ -96,20 +100,24 @@ void PubSocket::look_at_connections(Time now) {
   looked_ = now;
   std::erase_if(subscribers_, [](const auto& entry) { return entry.second.accepted.ended(); });
   std::vector<Subscriber*> slow;
+  std::size_t full = 0;
   for (auto& [descriptor, one] : subscribers_) {
     pollfd room{descriptor, POLLOUT, 0};
     one.full_since = poll(&room, 1, 0) == 0 ? std::min(one.full_since, now) : kNever;
+    if (one.full_since != kNever) ++full;
     if (one.full_since < now && !one.is_cut) slow.push_back(&one);
   }
-  if (slow.empty() || has_room()) {
+  // Until the next look, any subscriber may fall behind.
+  const std::size_t held = *messages_, step = messages_for(subscribers_.size());
+  if (window_ != SIZE_MAX) window_ = full == 0 ? step : std::min(messages_for(full), held + step);
+  if (slow.empty() || (queued_bytes() < kUnreadBytesMax && held < messages_for(full))) {
     next_cuts_ = 1;
     return;
   }
   std::ranges::sort(slow, {}, &Subscriber::full_since);
   slow.resize(std::min(slow.size(), next_cuts_));
   next_cuts_ = 2 * slow.size();
-  const std::string unread =
-      queued_bytes() >= kUnreadBytesMax ? "64 MiB of" : std::to_string(*messages_);
+  const std::string unread = queued_bytes() >= kUnreadBytesMax ? "64 MiB of" : std::to_string(held);
   for (Subscriber* const one : slow)
     cut(*one, unread + " events are unread; read faster, or follow the entities instead");
 }

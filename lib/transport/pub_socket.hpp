@@ -32,7 +32,7 @@ class PubSocket {
   // Of large frames that some subscriber has yet to receive.
   [[nodiscard]] std::size_t queued_bytes() const { return *queued_; }
   // Send no more events while this is false.
-  [[nodiscard]] bool has_room() const { return !is_filled_to(1); }
+  [[nodiscard]] bool has_room() const;
   [[nodiscard]] const std::string& endpoint() const { return endpoint_; }
 
  private:
@@ -44,9 +44,6 @@ class PubSocket {
     bool is_cut = false;
   };
 
-  // Whether either limit is reached, if divided by `fraction`.
-  [[nodiscard]] bool is_filled_to(std::size_t fraction) const;
-  void fit_window();
   void read_subscriptions();
   void look_at_connections(Time now);
   void cut(Subscriber& subscriber, const std::string& why);
