@@ -164,6 +164,7 @@ void Guard::on_event(Port port, const SocketEvent& event) {
 
 // The oldest goes, so that connections which stall cannot keep others out.
 void Guard::on_accepted(Port port, int descriptor) {
+  if (port == Port::pull && !keyed()) return;  // see approve
   const Accepted connection = Accepted::at(descriptor, listeners_[index_of(port)].endpoint);
   {
     const std::lock_guard lock(mutex_);
@@ -206,6 +207,12 @@ bool Guard::approve(Port port, const std::string& key, const std::string& addres
   {
     const std::lock_guard lock(mutex_);  // so that close_revoked sees it, or it sees the new keys
     if (admits(port, key)) {
+      // A PUSH socket cannot repeat what a cut loses, and its first messages may wait to be read.
+      // That port bounds its connections, and checks the key of each message.
+      if (port == Port::pull) {
+        newcomers_.on_admitted(port, address);
+        return true;
+      }
       if (port == Port::pub) subscribers_.insert(key);
       return ++silent_[key] > 0;
     }

@@ -24,6 +24,13 @@ void Newcomers::on_first_message(const Accepted& connection) {
   entry.connection = connection;
 }
 
+void Newcomers::on_admitted(Port port, const std::string& peer) {
+  for (const auto& [age, descriptor] : by_age_) {
+    Entry& entry = entries_.at(descriptor);
+    if (entry.port == port && entry.peer == peer) return settle(entry);
+  }
+}
+
 // The event may be an earlier connection's, whose descriptor a newcomer has by now. On the same
 // port, that one's own `on_accepted` then follows and counts it again.
 std::string Newcomers::on_closed(Port port, int descriptor) {

@@ -14,9 +14,11 @@ enum class Port : std::uint8_t { front, peer, gossip, pull, pub };
 
 class Newcomers {
  public:
-  // These three come from different threads, so in any order.
+  // These four come from different threads, so in any order.
   void on_accepted(Port port, const Accepted& connection);
   void on_first_message(const Accepted& connection);
+  // For a port on which each connection has an address of its own.
+  void on_admitted(Port port, const std::string& peer);
   // Returns the peer's address.
   std::string on_closed(Port port, int descriptor);
 

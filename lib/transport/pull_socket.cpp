@@ -60,21 +60,16 @@ void PullSocket::receive(PullHandler& handler, const os::Wakeup& wakeup, int tim
 bool PullSocket::receive_message(PullHandler& handler) {
   Frame frame;
   if (!try_receive(socket_, frame)) return false;
-  const auto source = [&] {
-    return Accepted::at(zmq_msg_get(frame.handle(), ZMQ_SRCFD), inner_endpoint_);
-  };
   const char* const alias = zmq_msg_gets(frame.handle(), "Peer-Address");
   const auto found = pushers_.find(std::string_view(alias == nullptr ? "" : alias));
   if (found == pushers_.end()) {  // a program of this machine has gone around the relay
-    if (const Accepted stranger = source(); !pushers_.contains(stranger.peer())) stranger.cut();
+    const Accepted stranger = Accepted::at(zmq_msg_get(frame.handle(), ZMQ_SRCFD), inner_endpoint_);
+    if (!pushers_.contains(stranger.peer())) stranger.cut();
     if (frame.more()) drop_rest(socket_);
     return true;
   }
   Pusher& from = found->second;
-  if (guard_ != nullptr) {
-    if (guard_->keyed()) from.key = sender_key(frame);
-    if (!std::exchange(from.has_sent, true)) guard_->on_first_message(source(), from.key);
-  }
+  if (guard_ != nullptr && guard_->keyed()) from.key = sender_key(frame);
   PullHandler::Frames frames;
   std::size_t count = 0;
   do {

@@ -15,7 +15,6 @@ struct Pusher {
   std::string alias;  // names its connection to the TcpRelay
   std::string address;
   std::string key{};  // empty on a node without one
-  bool has_sent = false;
 };
 
 class PullHandler {

@@ -14,6 +14,7 @@ namespace shardbus::transport {
 namespace {
 
 constexpr int kRelayFlags = SOCK_NONBLOCK | SOCK_CLOEXEC;
+constexpr Duration kLongestRetransmission = std::chrono::seconds(120);  // of TCP
 
 void set_tcp_option(int descriptor, int level, int option, int value) {
   (void)setsockopt(descriptor, level, option, &value, sizeof value);
@@ -142,6 +143,7 @@ void TcpRelay::pass_in(Connection& connection, Time now) {
   if (would_block(got)) return;
   if (got <= 0) return finish(connection);
   connection.heard = now;
+  if (got == std::ssize(buffer_)) connection.may_back_off_until = now + kLongestRetransmission;
   const ssize_t sent =
       ::send(connection.inner, buffer_.data(), static_cast<std::size_t>(got), MSG_NOSIGNAL);
   if (would_block(sent)) {
@@ -166,6 +168,8 @@ bool TcpRelay::pass_out(Connection& connection) {
   const ssize_t got = ::recv(connection.inner, buffer_.data(), buffer_.size(), 0);
   if (got <= 0) return would_block(got);
   connection.answered += static_cast<std::size_t>(got);
+  // A heartbeat is no part of a message. It has two bytes more than its answer.
+  connection.since_message -= std::min(connection.since_message, static_cast<std::size_t>(got) + 2);
   const ssize_t sent =
       ::send(connection.outer, buffer_.data(), static_cast<std::size_t>(got), MSG_NOSIGNAL);
   if (would_block(sent) || (sent >= 0 && sent < got)) finish(connection, Ending::by_listener);
@@ -216,8 +220,9 @@ void TcpRelay::on_message(const std::string& alias) {
     found->second.since_message = 0;
 }
 
-void TcpRelay::wind_down(Time now) {
+void TcpRelay::wind_down(Time now, Duration patience) {
   if (listener_ < 0) return;
+  patience_ = patience;
   poller_.remove(listener_);
   ::close(std::exchange(listener_, -1));
   listen_again_ = kNever;
@@ -234,19 +239,23 @@ void TcpRelay::expire_handshakes(Time now) {
   if (stepped_for_ < next_expiry_) return;
   next_expiry_ = stepped_for_ + kPeriod;
   for (auto& [alias, connection] : connections_) {
-    if (connection.answered < options_.handshake_bytes &&
-        connection.opened + kHandshake <= stepped_for_)
-      finish(connection, Ending::by_listener);
+    if (connection.answered >= options_.handshake_bytes ||
+        stepped_for_ < connection.opened + kHandshake)
+      continue;
+    ::shutdown(connection.outer, SHUT_WR);  // a late answer would let the peer send in vain
+    finish(connection, Ending::by_listener);
   }
 }
 
 // A peer that is gone or frozen never closes its side. Nothing that has arrived is left unread.
+// One that has had a backlog may be silent only because TCP is backing off.
 void TcpRelay::finish_silent(Time now) {
   constexpr Duration kSilence = std::chrono::seconds(1);
   for (auto& [alias, connection] : connections_) {
-    if (now - connection.heard >= kSilence &&
+    const bool may_have_more = now < connection.may_back_off_until;
+    if (now - connection.heard >= (may_have_more ? std::max(patience_, kSilence) : kSilence) &&
         would_block(::recv(connection.outer, buffer_.data(), 1, MSG_PEEK)))
-      finish(connection);
+      finish(connection, may_have_more ? Ending::given_up : Ending::orderly);
   }
 }
 

@@ -33,7 +33,7 @@ class TcpRelay {
     std::size_t handshake_bytes = 0;
     std::function<void(const std::string& alias, const std::string& peer)> on_opened{};
   };
-  enum class Ending : std::uint8_t { orderly, by_listener, too_long, no_room };
+  enum class Ending : std::uint8_t { orderly, by_listener, too_long, no_room, given_up };
   struct Ended {
     std::string alias, peer;
     Ending how = Ending::orderly;
@@ -56,7 +56,8 @@ class TcpRelay {
   void cut(const std::string& alias);
   void on_message(const std::string& alias);
   // Takes no more connections, and makes the peers close theirs. What they have sent still arrives.
-  void wind_down(Time now);
+  // One that has had a backlog is given up after a silence of `patience`.
+  void wind_down(Time now, Duration patience);
   [[nodiscard]] bool empty() const { return connections_.empty(); }
 
  private:
@@ -69,7 +70,7 @@ class TcpRelay {
     bool watched = false;           // `outer` is in the poller
     std::size_t since_message = 0;  // bytes
     std::size_t answered = 0;       // bytes
-    Time heard{};
+    Time heard{}, may_back_off_until{};
     Duration opened{};  // see `stepped_for_`
   };
 
@@ -89,6 +90,7 @@ class TcpRelay {
   int listener_ = -1;
   Time listen_again_ = kNever;  // after the descriptors have run out
   std::uint32_t aliases_ = 0;
+  Duration patience_{};
   Time last_step_{};
   Duration stepped_for_{}, next_expiry_{};         // This clock stands while nothing is read.
   std::map<std::string, Connection> connections_;  // by alias

@@ -2,8 +2,6 @@
 
 import itertools
 import re
-import socket
-import struct
 import threading
 
 import msgpack
@@ -13,25 +11,8 @@ import zmq
 from daemons import SLOWER, free_port, run_daemon
 from keyed import reload
 from plain import ANY, TIMEOUT, curve, flags, push, values
+from pushing import ADD, GREETING, connect_raw
 from waiting import wait_until
-
-ADD = [b"counter", b"c", b"add", msgpack.packb({"amount": 1})]
-GREETING = (b"\xff" + bytes(8) + b"\x7f\x03\x01NULL").ljust(64, b"\0")  # of ZMTP 3.1
-READY = b"\x04\x1a\x05READY\x0bSocket-Type\0\0\0\x04PUSH"
-
-
-def frame(kind, body):
-    return bytes([kind, len(body)]) + body
-
-
-def connect_raw(daemon, field="pull"):
-    port = int(daemon.fields[field].rpartition(":")[2])
-    return socket.create_connection(("127.0.0.1", port), TIMEOUT)
-
-
-def read_to_end(raw):
-    while raw.recv(1024):
-        pass
 
 
 def test_each_senders_tells_arrive_in_order_on_any_node(cluster, sockets, postgres):
@@ -146,49 +127,6 @@ def test_a_slow_entity_stops_only_its_sender_and_loses_nothing(cluster, sockets)
     released.set()
     wait_until(lambda: len(seen) >= sent)
     assert seen == list(range(sent))
-
-
-def test_a_paused_sender_with_heartbeats_may_reset_its_connection(cluster):
-    """This aborts libzmq 4.3.4 where a high-water mark does the pausing."""
-    node = cluster.add("a", "--pull-listen", ANY, "--client-rate", "10")
-    message = b"".join(map(frame, (1, 1, 1, 0), ADD)) + frame(4, b"\x04PING\0\0")
-    with connect_raw(node.daemon) as raw:
-        raw.sendall(GREETING + READY)
-        with raw.makefile("rb") as answer:
-            assert answer.read(92).endswith(b"PULL")
-        node.pause()  # or it could stop reading after a first, smaller segment
-        raw.sendall(message * 3000)
-        node.resume()
-        wait_until(lambda: node.counter("pull_waiting") > 1000)
-        raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    assert node.stop() == 0
-
-
-def test_a_handshake_that_the_sender_takes_for_complete_does_not_expire(cluster):
-    """A paused or busy port can take any time to read the sender's part of it."""
-    node = cluster.add("a", "--pull-listen", ANY)
-    with connect_raw(node.daemon) as raw, raw.makefile("rb") as answer:
-        raw.sendall(GREETING)
-        assert answer.read(92).endswith(b"PULL")
-        with connect_raw(node.daemon, "listen") as later:
-            read_to_end(later)  # until the time for a handshake is over
-        raw.sendall(READY + b"".join(map(frame, (1, 1, 1, 0), ADD)))
-        wait_until(lambda: node.ask("counter", "c", "get") == 1)
-    assert node.counter("pull_disconnects") == 0
-
-
-def test_with_keys_only_an_unfinished_handshake_expires(keys, sockets):
-    meter = keys.admit("meter", call={"counter": ["add"]})
-    with keys.daemon("--pull-listen", ANY, "--max-handshakes", "0") as node:
-        node.ready()
-        idle = sockets.push(node, immediate=True, reconnect_ivl=-1, **curve(keys, meter))
-        assert idle.poll(TIMEOUT * 1000, zmq.POLLOUT)
-        with connect_raw(node) as silent:
-            read_to_end(silent)
-        node.wait_for_log("pull.disconnected")
-        idle.send_multipart(ADD)
-        wait_until(lambda: keys.counted(node, "pull_messages") == 1)
-        assert keys.counted(node, "pull_disconnects") == 1
 
 
 def test_a_graceful_stop_stores_and_publishes_all_that_was_sent(cluster, sockets, store):

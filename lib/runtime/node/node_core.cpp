@@ -531,7 +531,7 @@ Status NodeCore::leave_by(Time deadline) {
   bool done = stopped();
   if (!done) {
     link_->slice_inbox();
-    ports_.close_input();
+    ports_.close_input(deadline);
   }
   while (!done && !stopped()) {
     link_->run_and_wait([&](DataPlane& plane) {

@@ -87,8 +87,8 @@ void NodePorts::close_revoked() {
   if (pub_ != nullptr) pub_->close_revoked();
 }
 
-void NodePorts::close_input() {
-  if (pull_ != nullptr) pull_->finish();
+void NodePorts::close_input(Time deadline) {
+  if (pull_ != nullptr) pull_->finish(deadline);
 }
 
 bool NodePorts::has_input() const {
@@ -104,7 +104,7 @@ void NodePorts::finish_output(Time deadline) {
 }
 
 Status NodePorts::with_losses(Status left) const {
-  if (!has_input()) return left;
+  if (pull_ == nullptr || (pull_->is_drained() && !pull_->gave_up())) return left;
   const std::string loss = pull_->waiting() == 0 ? "a sender had not closed its connection to"
                                                  : "at least " + std::to_string(pull_->waiting()) +
                                                        " messages were left at";

@@ -34,7 +34,7 @@ class NodePorts {
   void close_revoked();
 
   // The first step of a leave. What the senders have sent goes on arriving while `has_input`.
-  void close_input();
+  void close_input(Time deadline);
   [[nodiscard]] bool has_input() const;
   // The last step of a leave that has to end by `deadline`.
   void finish_output(Time deadline);

@@ -34,6 +34,7 @@ const char* reason_of_ending(transport::TcpRelay::Ending how) {
   using Ending = transport::TcpRelay::Ending;
   if (how == Ending::no_room) return "the port is full; raise sessions or the limit of open files";
   if (how == Ending::too_long) return "it sent 4 MiB without ending a message; send up to 1 MB";
+  if (how == Ending::given_up) return "it fell silent during the stop; stop the senders first";
   return "its handshake failed or it broke the protocol; use a PUSH socket with the right keys, "
          "and frames of up to 1 MB";
 }
@@ -54,7 +55,7 @@ void PullPort::loop(Link& link) {
     if (!waiting_.empty()) link.run_and_wait([&](DataPlane& plane) { moved = submit(plane); });
     retry_ms = moved > 0 ? 0 : std::min(retry_ms + 1, kLongestRetryMs);
     if (!finishing_) continue;
-    socket_->connections().wind_down(transport::now());
+    socket_->connections().wind_down(transport::now(), patience_);
     drained_ = waiting_.empty() && socket_->connections().empty();
   }
 }
@@ -77,6 +78,7 @@ void PullPort::on_message(const transport::Pusher& from, Frames frames, std::siz
 void PullPort::on_ended(const transport::TcpRelay::Ended& connection) {
   connected_.erase(connection.alias);
   if (connection.how == transport::TcpRelay::Ending::orderly) return;
+  if (connection.how == transport::TcpRelay::Ending::given_up) gave_up_ = true;
   ++disconnects_;
   log_.write(LogLevel::warn, "pull.disconnected",
              "address=" + connection.peer + " reason=" + reason_of_ending(connection.how));
@@ -133,7 +135,9 @@ std::size_t PullPort::submit(DataPlane& plane, Sender& sender) {
   return moved;
 }
 
-void PullPort::finish() {
+// A sender that is gone must leave time for the rest of the stop.
+void PullPort::finish(Time deadline) {
+  patience_ = (deadline - transport::now()) / 3;
   finishing_ = true;
   wakeup_.signal();
 }

@@ -24,8 +24,10 @@ class PullPort final : private transport::PullHandler {
   // The link must outlast `stop`.
   void start(Link& link);
   // Makes the senders disconnect. It is drained once the node has all that they have sent.
-  void finish();
+  void finish(Time deadline);
   [[nodiscard]] bool is_drained() const { return drained_; }
+  // Whether it has stopped waiting for a sender that may have had more.
+  [[nodiscard]] bool gave_up() const { return gave_up_; }
   // The messages that it has read, but the node has no room for.
   [[nodiscard]] std::uint64_t waiting() const { return queued_; }
   void stop();
@@ -52,7 +54,8 @@ class PullPort final : private transport::PullHandler {
   std::deque<std::shared_ptr<Sender>> waiting_;               // those with a queue, in turn
 
   std::atomic<std::uint64_t> queued_{0}, queued_bytes_{0}, told_{0}, bad_{0}, disconnects_{0};
-  std::atomic<bool> finishing_{false}, drained_{false}, stopping_{false};
+  std::atomic<bool> finishing_{false}, drained_{false}, gave_up_{false}, stopping_{false};
+  std::atomic<Duration> patience_{};
   os::Wakeup wakeup_;
   std::mutex joining_;
   std::thread thread_;
