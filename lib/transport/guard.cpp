@@ -109,6 +109,7 @@ void Guard::close_revoked() {
   };
   const bool any = std::erase_if(silent_, revoked) > 0;
   std::erase_if(subscribers_, [this](const auto& key) { return !admits(Port::pub, key); });
+  newcomers_.cut_admitted([this](const std::string& key) { return !admits(Port::pull, key); });
   if (!any) return;
   while (newcomers_.size() > 0) newcomers_.cut_oldest();
 }
@@ -208,9 +209,9 @@ bool Guard::approve(Port port, const std::string& key, const std::string& addres
     const std::lock_guard lock(mutex_);  // so that close_revoked sees it, or it sees the new keys
     if (admits(port, key)) {
       // A PUSH socket cannot repeat what a cut loses, and its first messages may wait to be read.
-      // That port bounds its connections, and checks the key of each message.
+      // That port bounds its connections itself.
       if (port == Port::pull) {
-        newcomers_.on_admitted(port, address);
+        newcomers_.on_admitted(port, address, key);
         return true;
       }
       if (port == Port::pub) subscribers_.insert(key);

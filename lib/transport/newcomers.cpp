@@ -22,12 +22,21 @@ void Newcomers::on_first_message(const Accepted& connection) {
   Entry& entry = entries_[connection.descriptor];
   settle(entry);
   entry.connection = connection;
+  entry.key.clear();
 }
 
-void Newcomers::on_admitted(Port port, const std::string& peer) {
+void Newcomers::on_admitted(Port port, const std::string& peer, const std::string& key) {
   for (const auto& [age, descriptor] : by_age_) {
     Entry& entry = entries_.at(descriptor);
-    if (entry.port == port && entry.peer == peer) return settle(entry);
+    if (entry.port != port || entry.peer != peer) continue;
+    entry.key = key;
+    return settle(entry);
+  }
+}
+
+void Newcomers::cut_admitted(const std::function<bool(const std::string& key)>& is_revoked) {
+  for (const auto& [descriptor, entry] : entries_) {
+    if (!entry.key.empty() && is_revoked(entry.key)) entry.connection.cut();
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <unordered_map>
@@ -18,12 +19,13 @@ class Newcomers {
   void on_accepted(Port port, const Accepted& connection);
   void on_first_message(const Accepted& connection);
   // For a port on which each connection has an address of its own.
-  void on_admitted(Port port, const std::string& peer);
+  void on_admitted(Port port, const std::string& peer, const std::string& key);
   // Returns the peer's address.
   std::string on_closed(Port port, int descriptor);
 
   [[nodiscard]] std::size_t size() const { return by_age_.size(); }
   void cut_oldest();
+  void cut_admitted(const std::function<bool(const std::string& key)>& is_revoked);
 
  private:
   // Stays until its descriptor is used again, so the limit of descriptors bounds their number.
@@ -32,6 +34,7 @@ class Newcomers {
     Port port = Port::front;
     std::string peer = "unknown";
     std::uint64_t age = 0;  // 0: not a newcomer
+    std::string key{};      // from `on_admitted`
   };
   void settle(Entry& entry);
 

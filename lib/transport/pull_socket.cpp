@@ -29,12 +29,12 @@ Result<std::unique_ptr<PullSocket>> PullSocket::bind(ZmqContext& context, const 
     self.pushers_[alias] = {alias, peer};
     if (self.guard_ != nullptr) self.guard_->note_alias(alias, peer);
   };
-  // ZMTP's greeting and CURVE's WELCOME. A sender writes no message before the READY that follows,
-  // and without keys anybody may hold a connection anyway.
-  constexpr std::size_t kBeforeReady = 64 + 170;
+  // ZMTP's greeting, CURVE's WELCOME, and an ERROR. A sender writes no message before a READY,
+  // which is longer than that. Without keys, anybody may hold a connection anyway.
+  constexpr std::size_t kWithoutReady = 64 + 170 + 12;
   pull->relay_ = std::make_unique<TcpRelay>(TcpRelay::Options{
       parse_endpoint(pull->inner_endpoint_).value().port, connections, 2 * kFrameBytesMax,
-      guard != nullptr && guard->keyed() ? kBeforeReady + 1 : 0, on_opened});
+      guard != nullptr && guard->keyed() ? kWithoutReady + 1 : 0, on_opened});
   const Result<Endpoint> bound = pull->relay_->listen(endpoint);
   if (!bound) return bound.error();
   pull->endpoint_ = bound->text();

@@ -168,8 +168,10 @@ bool TcpRelay::pass_out(Connection& connection) {
   const ssize_t got = ::recv(connection.inner, buffer_.data(), buffer_.size(), 0);
   if (got <= 0) return would_block(got);
   connection.answered += static_cast<std::size_t>(got);
-  // A heartbeat is no part of a message. It has two bytes more than its answer.
-  connection.since_message -= std::min(connection.since_message, static_cast<std::size_t>(got) + 2);
+  // Heartbeats count towards the peer's next message, so it has to reconnect while that still fits.
+  connection.answered_since_message += static_cast<std::size_t>(got);
+  if (connection.answered_since_message > options_.message_bytes / 4)
+    ::shutdown(connection.outer, SHUT_WR);
   const ssize_t sent =
       ::send(connection.outer, buffer_.data(), static_cast<std::size_t>(got), MSG_NOSIGNAL);
   if (would_block(sent) || (sent >= 0 && sent < got)) finish(connection, Ending::by_listener);
@@ -217,7 +219,7 @@ void TcpRelay::cut(const std::string& alias) {
 
 void TcpRelay::on_message(const std::string& alias) {
   if (const auto found = connections_.find(alias); found != connections_.end())
-    found->second.since_message = 0;
+    found->second.since_message = found->second.answered_since_message = 0;
 }
 
 void TcpRelay::wind_down(Time now, Duration patience) {

@@ -65,11 +65,11 @@ class TcpRelay {
     Ended name;
     int outer = -1, inner = -1;
     bool paused = false;
-    bool blocked = false;           // `inner` takes nothing for now
-    bool finished = false;          // nothing more is read from `outer`
-    bool watched = false;           // `outer` is in the poller
-    std::size_t since_message = 0;  // bytes
-    std::size_t answered = 0;       // bytes
+    bool blocked = false;                                  // `inner` takes nothing for now
+    bool finished = false;                                 // nothing more is read from `outer`
+    bool watched = false;                                  // `outer` is in the poller
+    std::size_t since_message = 0;                         // bytes
+    std::size_t answered = 0, answered_since_message = 0;  // bytes
     Time heard{}, may_back_off_until{};
     Duration opened{};  // see `stepped_for_`
   };

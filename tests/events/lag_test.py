@@ -83,7 +83,9 @@ def test_a_round_that_ends_during_a_pause_is_stored():
         node = cluster.add("a")
         begin_delivery(cluster, node, before_event, events=20)
         assert began.wait(TIMEOUT)
-        operate(node, "pause", "archive", "room")
+        # A command could take longer than the round waits for its answers.
+        node.admin("change_subscription",
+                   {"action": "pause", "receiver": "archive", "source": "room"})
         paused.set()
         wait_until(lambda: applied(node) == 20)
         post(node.client.entity("room", "a"), "late")

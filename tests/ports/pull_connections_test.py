@@ -9,6 +9,7 @@ import zmq
 from daemons import SLOWER
 from keyed import reload
 from plain import ANY, TIMEOUT, curve, flags
+from proxy import Proxy
 from pushing import ADD, GREETING, RAW_ADD, READY, connect_once, connect_raw, frame, read_to_end
 from waiting import wait_until
 
@@ -78,17 +79,46 @@ def test_without_keys_senders_do_not_count_as_handshakes(cluster, sockets):
     wait_until(lambda: node.ask("counter", "c", "get") == 5)
 
 
-def test_heartbeats_do_not_count_towards_the_size_of_a_message(cluster):
+def test_a_sender_of_many_heartbeats_is_asked_to_reconnect(cluster):
+    """They would otherwise count towards the size of its next message."""
     node = cluster.add("a", "--pull-listen", ANY)
     ping, pong = frame(4, b"\x04PING\0\0" + bytes(16)), frame(4, b"\x04PONG" + bytes(16))
     with connect_raw(node.daemon) as raw, raw.makefile("rb") as answer:
         raw.sendall(GREETING + READY)
         assert answer.read(92).endswith(b"PULL")
-        for _ in range(180):
+        for _ in range(100):
             raw.sendall(ping * 1000)
-            assert answer.read(1000 * len(pong)) == pong * 1000
+            if answer.read(1000 * len(pong)) != pong * 1000:
+                break
+        else:
+            pytest.fail("it has answered 2 MB of heartbeats")
         raw.sendall(RAW_ADD)
         wait_until(lambda: node.ask("counter", "c", "get") == 1)
+    assert node.counter("pull_disconnects") == 0
+
+
+def test_the_idle_senders_of_a_removed_key_are_disconnected(keys, sockets):
+    former = keys.admit("former", call={"counter": ["add"]})
+    with keys.daemon("--pull-listen", ANY) as node:
+        node.ready()
+        connect_once(sockets, node, **curve(keys, former))
+        keys.revoke("former")
+        reload(node)
+        wait_until(lambda: keys.counted(node, "pull_disconnects") == 1)
+
+
+def test_a_connection_whose_key_was_refused_expires(keys, sockets):
+    class KeepsOpen(Proxy):
+        def forwarding(self, connection, inbound, data):
+            if inbound and not data:
+                connection.hold()
+
+    with keys.daemon("--pull-listen", ANY, "--max-handshakes", "0") as node:
+        with KeepsOpen(int(node.ready().fields["pull"].rpartition(":")[2])) as proxy:
+            sockets.connect(zmq.PUSH, proxy.address, **curve(keys, keys.make("stranger")))
+            node.wait_for_log("reason=unknown_key")
+            node.wait_for_log("pull.disconnected")
+            assert keys.counted(node, "pull_disconnects") == 1
 
 
 @pytest.mark.parametrize("resumes", [True, False])
