@@ -35,8 +35,8 @@ const char* reason_of_ending(transport::TcpRelay::Ending how) {
   if (how == Ending::no_room) return "the port is full; raise sessions or the limit of open files";
   if (how == Ending::too_long) return "it sent 4 MiB without ending a message; send up to 1 MB";
   if (how == Ending::given_up) return "it fell silent during the stop; stop the senders first";
-  return "its handshake failed or it broke the protocol; use a PUSH socket with the right keys, "
-         "and frames of up to 1 MB";
+  return "its handshake failed, its key was removed or it broke the protocol; use a PUSH socket "
+         "with the right keys, and frames of up to 1 MB";
 }
 
 }  // namespace
