@@ -51,6 +51,29 @@ def test_the_next_upgrade_delivers_what_was_written_in_between(new_database, rol
         assert received(replace(node, "newer"), "abc") == [[1], [1, 2], [1]]
 
 
+def test_a_new_subscription_from_now_waits_for_the_end_of_an_upgrade(new_database):
+    @shardbus.define("recent", shards=2)
+    class Recent(Revisions):
+        @shardbus.subscribes("counter", after="now")
+        def record(self, item):
+            self.state.append(item.revision)
+
+    with Mixed("--store", new_database(), "--builtin-persistence", "events") as cluster:
+        old, new = cluster.add("old"), cluster.add("new")
+        cluster.wait_settled()
+        with pytest.raises(shardbus.NotReady, match="finish the upgrade first"):
+            cluster.worker(new, [Recent])
+        cluster.worker(new, [Revisions])
+        add(old, "a")
+        assert old.stop() == 0
+        cluster.wait_settled()
+        cluster.worker(new, [Recent])
+        add(new, "a")
+        for name, revisions in (("revisions", [1, 2]), ("recent", [2])):
+            new.ctl_json("subscriptions", "wait", name, "counter")
+            assert new.client.entity(name, "a").ask("get") == revisions
+
+
 def test_events_that_were_trimmed_in_between_are_no_silent_gap(new_database):
     with Mixed("--store", new_database(), "--builtin-persistence", "events",
                "--builtin-snapshot-every", "2", "--builtin-keep-events", "1") as cluster:

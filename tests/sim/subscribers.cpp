@@ -93,7 +93,7 @@ EntityType Subscribers::draw_mirror() {
   release::Description description;
   for (const std::string source : kMirroredTypes) {
     description.subscriptions[source] = {.method = source,
-                                         .after = SubscriptionSpec::After::oldest,
+                                         .after = after_,
                                          .buckets = random_.chance(0.3) ? 2U : 0U,
                                          .on_notice = notices_ ? source + "_notice" : ""};
     factory.methods.insert(factory.methods.end(), {source, source + "_notice"});

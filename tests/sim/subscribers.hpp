@@ -29,7 +29,11 @@ class Subscribers {
   Branch& branch_;
   Random random_{branch_.random.next()};
   const bool notices_ = random_.chance(0.6);
-  SubscriptionAudit audit_{world_.database().data(), world_.ledger(), notices_};
+  // From a copy, so that the other draws of a seed stay as they are.
+  const SubscriptionSpec::After after_ = Random(random_).below(3) == 0
+                                             ? SubscriptionSpec::After::now
+                                             : SubscriptionSpec::After::oldest;
+  SubscriptionAudit audit_{world_.database().data(), world_.ledger(), notices_, after_};
   std::uint64_t entries_ = 0;
 };
 

@@ -21,11 +21,12 @@ void SubscriptionAudit::landed(const std::string& type, const store::EntityWrite
   }
 }
 
-// Once the sweep is over, a write omits no event, so each other revision of a diary is an erase.
+// Once the subscription is confirmed, a write omits no event, so each other revision of a diary is
+// an erase.
 void SubscriptionAudit::on_source_write(const Key& key, const store::EntityWrite& write) {
   Source& source = stored_.sources[key];
   const subscription::Subscription* const known = registry().find(kMirror, key.first);
-  if (known != nullptr && !known->sweep_from && !source.owed_after)
+  if (known != nullptr && (known->confirmed || !known->sweep_from) && !source.owed_after)
     source.owed_after = write.expected_revision;
   for (const store::Event& event : write.events) source.events[event.revision] = event.data;
   for (std::uint64_t at = write.expected_revision + 1; at <= write.revision; ++at) {
@@ -37,7 +38,8 @@ std::uint64_t SubscriptionAudit::next_owed(const Key& key, const Source& source,
                                            std::uint64_t last) const {
   std::uint64_t after = source.applied.value_or(source.owed_after.value_or(last));
   const auto& retained = data_.types().at(key.first).entities.at(key.second).events;
-  if (!source.applied && !retained.empty()) after = std::min(after, retained.begin()->first - 1);
+  if (!source.applied && !retained.empty() && after_ != After::now)
+    after = std::min(after, retained.begin()->first - 1);
   for (std::uint64_t at = after + 1; at <= last; ++at) {
     const auto event = source.events.find(at);
     if (event != source.events.end() && is_poison(event->second)) continue;
@@ -91,6 +93,7 @@ std::string SubscriptionAudit::unfinished() const {
     const subscription::Subscription* const known = registry().find(kMirror, type);
     if (known == nullptr || known->sweep_from)
       return "the subscription to " + type + " has not swept";
+    if (!known->confirmed) return "the subscription to " + type + " is not confirmed";
   }
   for (const auto& [key, source] : stored_.sources) {
     const store::MemoryEntity& entity = data_.types().at(key.first).entities.at(key.second);

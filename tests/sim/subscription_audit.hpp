@@ -24,10 +24,13 @@ struct Mirrored {
 bool is_poison(std::string_view event);
 
 // Each source's events are applied once and in order, from the oldest that the sweep could find.
+// With `now`, they begin no later than the first one after the subscription was confirmed.
 class SubscriptionAudit {
  public:
-  SubscriptionAudit(store::MemoryDatabase& data, Ledger& ledger, bool notices)
-      : data_(data), ledger_(ledger), notices_(notices) {}
+  using After = SubscriptionSpec::After;
+
+  SubscriptionAudit(store::MemoryDatabase& data, Ledger& ledger, bool notices, After after)
+      : data_(data), ledger_(ledger), notices_(notices), after_(after) {}
 
   void landed(const std::string& type, const store::EntityWrite& write);
   // See MemoryDatabase::detach_standby.
@@ -58,6 +61,7 @@ class SubscriptionAudit {
   store::MemoryDatabase& data_;
   Ledger& ledger_;
   const bool notices_;
+  const After after_;
   struct {
     subscription::Registry registry;
     std::map<std::string, std::set<std::uint64_t>> replays;  // their generations, by source type

@@ -6,9 +6,12 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kSubscriptionElements = 14;
+// The last one, `confirmed`, is optional.
+constexpr std::uint32_t kSubscriptionElements = 15;
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
+  const std::uint32_t elements = in.array();
+  if (elements < kSubscriptionElements - 1) return in.fail();
   one.receiver = in.text(wire::kTypeBytesMax);
   one.source = in.text(wire::kTypeBytesMax);
   one.spec.method = in.text(wire::kMethodBytesMax);
@@ -23,6 +26,9 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.paused = in.boolean();
   one.removed = in.boolean();
   one.epoch = in.uint(UINT64_MAX);
+  if (elements < kSubscriptionElements) return;
+  one.confirmed = in.boolean();
+  in.skip(elements - kSubscriptionElements);
 }
 
 void write_subscription(wire::Writer& out, const Subscription& one) {
@@ -41,6 +47,7 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.boolean(one.paused);
   out.boolean(one.removed);
   out.uint(one.epoch);
+  out.boolean(one.confirmed);
 }
 
 }  // namespace
@@ -74,7 +81,7 @@ Result<Registry> Registry::decode(std::string_view bytes) {
   wire::read_array(in, 2, [&] {
     wire::read_list(in, kSubscriptionsMax, registry.all_, [&](Subscription& one) {
       one.number = static_cast<std::uint32_t>(registry.all_.size());
-      wire::read_array(in, kSubscriptionElements, [&] { read_subscription(in, one); });
+      read_subscription(in, one);
     });
     for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
       const std::uint64_t database = in.uint();
@@ -112,10 +119,11 @@ Subscription* Registry::find_live(std::string_view receiver, std::string_view so
   return found == nullptr || found->removed ? nullptr : &all_[found->number - 1];
 }
 
-bool Registry::declare(const std::string& receiver, const std::string& source,
-                       const SubscriptionSpec& spec, std::int64_t now_ms) {
+Status Registry::declare(const std::string& receiver, const std::string& source,
+                         const SubscriptionSpec& spec, std::int64_t now_ms) {
   const Subscription* const known = find(receiver, source);
-  if (known == nullptr && all_.size() == kSubscriptionsMax) return false;
+  if (known == nullptr && all_.size() == kSubscriptionsMax)
+    return {Errc::exhausted, "the cluster has had 1023 subscriptions; reuse one"};
   if (known == nullptr)
     all_.push_back({static_cast<std::uint32_t>(all_.size() + 1), receiver, source});
   Subscription& one = known == nullptr ? all_.back() : all_[known->number - 1];
@@ -123,15 +131,16 @@ bool Registry::declare(const std::string& receiver, const std::string& source,
   // Its receivers keep what they have had since then, so a replay must go back as far.
   const bool keeps_start = known != nullptr && one.spec.after == SubscriptionSpec::After::now;
   if (is_new) {
-    if (!keeps_start) one.since_ms = std::max<std::int64_t>(now_ms, 0);
-    one.paused = false;
+    // An earlier event may have been written in this very millisecond.
+    if (!keeps_start) one.since_ms = std::max<std::int64_t>(now_ms + 1, 0);
+    one.paused = one.confirmed = false;
     one.epoch = 0;
   }
   if (is_new || one.spec.to != spec.to || one.spec.buckets != spec.buckets ||
       one.spec.after != spec.after)
     one.begin_sweep();
   one.spec = spec;
-  return true;
+  return {};
 }
 
 void Registry::note_servers(const std::vector<DatabaseServer>& servers) {

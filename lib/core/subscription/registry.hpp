@@ -23,7 +23,7 @@ struct Subscription {
   std::uint32_t number = 0;  // its place in the registry, from 1
   std::string receiver{}, source{};
   SubscriptionSpec spec{};
-  std::int64_t since_ms = 0;     // when it was declared, by the store's clock
+  std::int64_t since_ms = 0;     // just after its declaration, by the store's clock
   std::uint64_t generation = 0;  // grows with each replay
   // A sweep has each stored source compare its events with its receiver's cursor.
   std::uint64_t sweeps = 0;
@@ -31,6 +31,7 @@ struct Subscription {
   bool paused = false;
   bool removed = false;
   std::uint64_t epoch = 0;  // the highest one that was noted
+  bool confirmed = false;   // each later event of its source is committed with a mark
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers
@@ -49,9 +50,9 @@ class Registry {
   [[nodiscard]] const Subscription* find(std::string_view receiver, std::string_view source) const;
   Subscription* find_live(std::string_view receiver, std::string_view source);
 
-  // False: the registry is full.
-  bool declare(const std::string& receiver, const std::string& source, const SubscriptionSpec& spec,
-               std::int64_t now_ms);
+  // Errors: exhausted.
+  Status declare(const std::string& receiver, const std::string& source,
+                 const SubscriptionSpec& spec, std::int64_t now_ms);
   // One of several databases may lose commits alone, even while no node runs. Whatever can do that
   // changes the run of its server, so another run calls for sweeps.
   void note_servers(const std::vector<DatabaseServer>& servers);

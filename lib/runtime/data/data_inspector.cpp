@@ -2,6 +2,7 @@
 
 #include "base/raised.hpp"
 #include "runtime/data/gauges.hpp"
+#include "runtime/subscriptions/subscriptions.hpp"
 
 namespace shardbus::runtime {
 
@@ -46,12 +47,24 @@ void DataInspector::add_entity_counters(DataStatus& status) {
   for (const EntityKind& kind : parts_.entities.table.kinds()) operations += kind.history->size();
 }
 
+std::string DataInspector::unsettled() {
+  std::string why = parts_.shards.unsettled();
+  Subscriptions* const subscriptions = parts_.storage ? parts_.storage->subscriptions() : nullptr;
+  if (subscriptions == nullptr) return why;
+  for (std::uint32_t i = 0; why.empty() && i < parts_.catalog.size(); ++i) {
+    const TypeInfo& type = parts_.catalog.at(i);
+    if (type.local && !type.refused && type.description != nullptr)
+      why = subscriptions->judge_host(type.name, *type.description).why;
+  }
+  return why;
+}
+
 DataStatus DataInspector::status() {
   DataStatus status;
   status.shards_owned = parts_.shards.owned();
   status.sessions = parts_.front.size();
   status.pending_asks = parts_.asks.slots().size();
-  status.unsettled = parts_.shards.unsettled();
+  status.unsettled = unsettled();
   for (std::size_t i = 0; i < kCountNames.size(); ++i) {
     status.counters[std::string(kCountNames[i])] = parts_.context.counts[i];
   }

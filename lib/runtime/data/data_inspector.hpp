@@ -12,7 +12,7 @@ struct DataStatus {
   std::uint64_t entities = 0;
   std::uint64_t sessions = 0;
   std::uint64_t pending_asks = 0;
-  std::string unsettled;                          // why some shard cannot be reached at once
+  std::string unsettled;                          // see DataInspector
   std::map<std::string, std::uint64_t> counters;  // totals, then gauges with their limits
 };
 
@@ -49,6 +49,8 @@ class DataInspector {
   [[nodiscard]] milliseconds uptime() const {
     return std::chrono::duration_cast<milliseconds>(parts_.context.now - parts_.born);
   }
+  // Why some shard cannot be reached at once, or a subscriber in this process has not begun.
+  [[nodiscard]] std::string unsettled();
   [[nodiscard]] DataStatus status();
   [[nodiscard]] Marks marks() const;  // of all its regions and routes, too
 

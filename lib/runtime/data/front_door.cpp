@@ -96,6 +96,7 @@ void FrontDoor::on_envelope(std::uint32_t connection, bool delimited, FrontSessi
                             wire::Envelope& envelope) {
   if (envelope.kind == wire::Kind::hello) return on_hello(connection, delimited, session, envelope);
   if (envelope.kind == wire::Kind::who) return send_here(connection, delimited);
+  if (envelope.kind == wire::Kind::goodbye) held_hellos_.forget(connection);
   if (session == nullptr) return on_stranger(connection, delimited, session, envelope);
   session->delimited = delimited;
   on_session_envelope(session, envelope);
@@ -293,10 +294,16 @@ void FrontDoor::on_hello(std::uint32_t connection, bool delimited, FrontSession*
                          const wire::Envelope& envelope) {
   wire::Hello hello;
   wire::Reject rejection{static_cast<std::uint16_t>(Errc::malformed), "HELLO cannot be read", 0};
+  held_hellos_.forget(connection);
   if (wire::decode(envelope, hello) == Errc::ok) {
     rejection = handshake_.objection(connection, hello, session, leaving_);
   } else {
     context_.count(Count::malformed_frames);
+  }
+  if (rejection.code == 0 && !FrontHandshake::is_repeated(hello, session)) {
+    const auto screened = held_hellos_.screen(hello, connection, delimited, envelope.raw);
+    if (!screened) return;
+    rejection = *screened;
   }
   if (rejection.code != 0) {
     context_.count(Count::rejected);
@@ -332,6 +339,9 @@ void FrontDoor::send_here(std::uint32_t connection, bool delimited) {
 }
 
 void FrontDoor::tick() {
+  for (const auto& [connection, delimited, envelope] : held_hellos_.take_decided()) {
+    if (!context_.wire->front_is_gone(connection)) on_frame(connection, delimited, envelope);
+  }
   if (sessions_.take_table_due()) {
     for (auto& [number, session] : sessions_.all()) {
       if (session->wants_table && !leaving_) handshake_.send_table(*session);
@@ -381,6 +391,7 @@ void FrontDoor::tick() {
 }
 
 Time FrontDoor::next_deadline() const {
+  if (!held_hellos_.empty()) return context_.now;  // that is, at each tick
   const Time kick = kicks_.empty() ? kNever : kicks_.front().first;
   return std::min(
       {sessions_.next_deadline(), kick, sessions_.all().empty() ? kNever : next_sweep_});
@@ -421,6 +432,7 @@ void FrontDoor::dismiss(std::uint64_t number, std::string_view why, Errc code) {
 }
 
 void FrontDoor::on_new_connection(std::uint32_t connection) {
+  held_hellos_.forget(connection);
   if (FrontSession* const stale = sessions_.on_connection(connection)) close(*stale, false);
 }
 

@@ -15,6 +15,7 @@
 #include "runtime/data/front_access.hpp"
 #include "runtime/data/front_dispatch.hpp"
 #include "runtime/data/front_handshake.hpp"
+#include "runtime/data/held_hellos.hpp"
 #include "runtime/data/withdrawals.hpp"
 #include "wire/codec.hpp"
 
@@ -56,6 +57,7 @@ class FrontDoor {
   // Ends one session, of which its owner hears; nothing for a number that is none.
   void dismiss(std::uint64_t number, std::string_view why, Errc code = Errc::no_session);
 
+  [[nodiscard]] HeldHellos& held_hellos() { return held_hellos_; }
   [[nodiscard]] Withdrawals& withdrawals() { return withdrawals_; }
   [[nodiscard]] FrontDispatch& dispatch() { return dispatch_; }
   void tick();
@@ -95,6 +97,7 @@ class FrontDoor {
   FrontAccess access_;
   FrontHandshake handshake_;
   FrontDispatch dispatch_;
+  HeldHellos held_hellos_{catalog_};
   Withdrawals withdrawals_{context_, sessions_, asks_, router_, watchers_};
   std::unordered_map<std::uint32_t, std::uint32_t> offenders_;  // bad frames per connection
   std::deque<std::pair<Time, std::uint32_t>> kicks_;            // connections to be cut

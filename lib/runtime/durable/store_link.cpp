@@ -63,18 +63,4 @@ void StoreLink::observe_clock(std::uint32_t database, Time sent, std::int64_t no
   if (database == offsets_.begin()->first) adjust(offset_);
 }
 
-// A slow answer alone would put it far too early. An estimate that the answer contradicts is from
-// before the clock was set back.
-std::int64_t StoreLink::past_time(std::uint32_t database, Time time, Time sent,
-                                  std::int64_t now_ms) const {
-  const Time received = context_.app_time(context_.exact_time());
-  const std::int64_t lowest = now_ms - std::chrono::ceil<milliseconds>(received - time).count();
-  const auto offset = offsets_.find(database);
-  if (offset == offsets_.end()) return lowest;
-  const std::int64_t highest = now_ms - (sent - time) / milliseconds(1);
-  // The offset may be a millisecond too high.
-  const std::int64_t estimate = (time.time_since_epoch() + offset->second) / milliseconds(1) - 1;
-  return estimate <= highest ? std::max(lowest, estimate) : lowest;
-}
-
 }  // namespace shardbus::runtime

@@ -78,10 +78,6 @@ class StoreLink {
   [[nodiscard]] std::int64_t due_time(Time time) const {
     return store_time(time) + (context_.config.test == nullptr ? 1 : 0);
   }
-  // What the database's clock showed at `time`, or somewhat less. It has shown `now_ms` at some
-  // point since `sent`.
-  [[nodiscard]] std::int64_t past_time(std::uint32_t database, Time time, Time sent,
-                                       std::int64_t now_ms) const;
 
  private:
   struct Outage {

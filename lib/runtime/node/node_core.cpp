@@ -502,7 +502,7 @@ Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
   }
   return readiness_.wait(timeout, members, [this] {
     std::string why;
-    link_->run_and_wait([&](DataPlane& plane) { why = plane.parts().shards.unsettled(); });
+    link_->run_and_wait([&](DataPlane& plane) { why = plane.inspect().unsettled(); });
     return why;
   });
 }

@@ -1,5 +1,6 @@
 #include "runtime/subscriptions/lease_census.hpp"
 
+#include "runtime/subscriptions/registry_keeper.hpp"
 #include "wire/fields.hpp"
 
 namespace shardbus::subscription {
@@ -24,6 +25,42 @@ void LeaseCensus::confirm(const Parts& parts, const std::vector<DurableShard*>& 
     };
     parts.table.check_lease(*shard, 0, std::move(checked));
   }
+}
+
+void LeaseCensus::take(const Parts& parts, Of role, const std::string& type,
+                       std::function<void(const Status&)> done) {
+  const std::vector<DatabaseServer> servers = parts.servers();
+  std::string request;
+  wire::Writer out(request);
+  out.map(2);
+  out.str(role == Of::receivers ? "receiver" : "source");
+  out.str(type);
+  out.str("timelines");
+  out.map(servers.size());
+  for (const DatabaseServer& server : servers) {
+    out.uint(server.database);
+    out.uint(server.timeline);
+  }
+  const auto unread = std::make_shared<Status>();
+  auto each = [this, unread](const std::string& name, const ReplyView& reply) {
+    if (reply.ok()) return note(reply.payload);
+    const bool lacks_store = reply.error == Errc::config_mismatch;
+    if (lacks_store) return;
+    *unread = {Errc::not_ready, "the member " + name + " has not read the list (" +
+                                    reply.status().message() + "); check that node"};
+  };
+  auto ended = [this, &parts, role, type, unread, done = std::move(done)] {
+    const bool needs_leases = role != Of::sources_if_any || parts.has_source(type);
+    // With several databases, any member may later serve a shard without reading the registry.
+    const bool needs_members = !needs_leases || parts.link.databases() != nullptr;
+    if (!*unread && (needs_members || !complete_)) return done(*unread);
+    if (needs_leases && !complete_)
+      return done(
+          {Errc::not_ready, "no node confirms some leases of " + type + "; check its hosts"});
+    *this = {};
+    done({});
+  };
+  parts.ask_members(kSyncMethod, request, each, ended);
 }
 
 void LeaseCensus::note(std::string_view answer) {

@@ -13,10 +13,16 @@ class LeaseCensus {
   static void confirm(const Parts& parts, const std::vector<DurableShard*>& shards,
                       const ReplyAddress& to);
 
-  void note(std::string_view answer);
-  [[nodiscard]] bool is_complete() const { return complete_; }
+  // With `sources_if_any`, a type without hosts only needs each member to have read the registry.
+  enum class Of : std::uint8_t { sources, sources_if_any, receivers };
+  // One round of asks, which also have the members read the registry. `done` gets ok if the census
+  // is complete, after which the next one begins. It must keep this object alive.
+  void take(const Parts& parts, Of role, const std::string& type,
+            std::function<void(const Status&)> done);
 
  private:
+  void note(std::string_view answer);
+
   std::map<std::uint64_t, std::set<std::uint64_t>> confirmed_;  // shards, by version of the map
   bool complete_ = false;
 };

@@ -33,17 +33,18 @@ const DurableShard* Parts::first_shard(const std::string& type) const {
 }
 
 void Parts::ask_members(std::string_view method, std::string_view payload,
-                        const std::function<void(const ReplyView&)>& each,
+                        const std::function<void(const std::string&, const ReplyView&)>& each,
                         const std::function<void()>& done) const {
   constexpr milliseconds kPatience{2000};
   std::set<std::string> names{context.config.self.name};
   for (const NodeInfo& peer : links.nodes()) names.insert(peer.name);
   const auto left = std::make_shared<std::size_t>(names.size());
   for (const std::string& name : names) {
-    ask({"$node", name, method, payload}, kPatience, [each, done, left](const ReplyView& reply) {
-      each(reply);
-      if (--*left == 0) done();
-    });
+    ask({"$node", name, method, payload}, kPatience,
+        [each, done, left, name](const ReplyView& reply) {
+          each(name, reply);
+          if (--*left == 0) done();
+        });
   }
 }
 

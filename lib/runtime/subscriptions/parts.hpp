@@ -27,7 +27,7 @@ struct Parts : runtime::Loader::Parts {
   }
   // Asks each member's `$node`, this one's too. `done` follows the last `each`.
   void ask_members(std::string_view method, std::string_view payload,
-                   const std::function<void(const ReplyView&)>& each,
+                   const std::function<void(const std::string& name, const ReplyView&)>& each,
                    const std::function<void()>& done) const;
   // See BacklogReader.
   [[nodiscard]] std::vector<DatabaseServer> servers() const {

@@ -31,6 +31,11 @@ const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscriptio
   return found == declared_.end() ? nullptr : &found->second.spec;
 }
 
+bool RegistryKeeper::hosts(const Key& key) const {
+  const auto found = declared_.find(key);
+  return found != declared_.end() && found->second.here;
+}
+
 // The registry is in the first database, whose outage must not stop the shards of the others. A
 // member's copy is enough for them, because no sweep begins before all members have read the
 // change. Nor may a damaged registry stop the writers. A sweep makes up for what they have missed.
@@ -43,11 +48,9 @@ bool RegistryKeeper::may_serve(DurableShard& shard) {
   };
   if (reads_.succeeded >= shard.awaited_registry)
     return !has_news_ || !failure_ || std::ranges::none_of(declared_, is_unstored);
-  const bool lasts =
-      failure_.code() == Errc::store_corrupt || failure_.code() == Errc::version_mismatch;
   const bool has_copy =
       shard.database != 0 && (has_read_as_member() || unused_ == Unused::confirmed);
-  if (reads_.failed < shard.awaited_registry || !(has_copy || lasts)) return false;
+  if (reads_.failed < shard.awaited_registry || !(has_copy || is_damaged())) return false;
   served_unread_ = true;
   return true;
 }
@@ -71,7 +74,7 @@ void RegistryKeeper::confirm_unused() {
   const auto agreed = std::make_shared<bool>(true);
   parts_.ask_members(
       kSyncMethod, request,
-      [agreed](const ReplyView& reply) {
+      [agreed](const std::string& /*name*/, const ReplyView& reply) {
         const bool has_no_copy =
             reply.error == Errc::config_mismatch || reply.error == Errc::no_such_method;
         *agreed &= reply.ok() || has_no_copy;
@@ -96,33 +99,15 @@ void RegistryKeeper::reach_databases(const std::string& type, Done done) {
                     parts_.link.completions()->into_pass(std::move(read)));
 }
 
-void RegistryKeeper::change(Edit edit, Done done) {
+void RegistryKeeper::queue(Change change) {
   if (edits_.size() >= kWaitingMax)
-    return done({Errc::busy, "too many subscriptions are being changed"});
-  edits_.push_back({std::move(edit), std::move(done)});
-}
-
-// Those of the new subscriptions. Nothing is written before, because a start is stored for good.
-Time RegistryKeeper::starts_known_at() const {
-  Time latest{};
-  for (const auto& [key, one] : declared_) {
-    const Subscription* const stored = registry_.find(key.first, key.second);
-    if (stored == nullptr || stored->removed) latest = std::max(latest, one.start.known_at());
-  }
-  return latest;
+    return change.done({Errc::busy, "too many subscriptions are being changed"});
+  edits_.push_back(std::move(change));
 }
 
 Time RegistryKeeper::next_deadline() const {
-  Time next = next_read();
-  if (!has_news_) return next;
-  for (const auto& [key, one] : declared_) next = std::min(next, one.start.retry_at());
-  return next;
-}
-
-Time RegistryKeeper::next_read() const {
   if (store_.busy()) return kNever;
-  if (awaits_read()) return not_before_;
-  return has_work() ? std::max(not_before_, starts_known_at()) : next_poll_;
+  return has_work() ? not_before_ : next_poll_;
 }
 
 void RegistryKeeper::step() {
@@ -133,10 +118,7 @@ void RegistryKeeper::step() {
     seen_grants_ = parts_.leases.grants();
     review_servers();
   }
-  if (has_news_) {
-    for (auto& [key, one] : declared_) one.start.retry();
-  }
-  if (next_read() <= parts_.context.now) read();
+  if (next_deadline() <= parts_.context.now) read();
 }
 
 void RegistryKeeper::review_releases() {
@@ -147,8 +129,9 @@ void RegistryKeeper::review_releases() {
       for (const auto& [source, spec] : one.description->subscriptions) {
         if (!releases.runs(one.description->digest)) continue;
         const auto known = declared_.find({type, source});
-        const StartTime start = known == declared_.end() ? StartTime(parts_) : known->second.start;
-        found.insert_or_assign({type, source}, Declared{spec, start, releases.is_hosted()});
+        const Time since =
+            known == declared_.end() ? parts_.context.app_now() : known->second.since;
+        found.insert_or_assign({type, source}, Declared{spec, since, releases.is_hosted()});
       }
     }
   }
@@ -156,8 +139,7 @@ void RegistryKeeper::review_releases() {
   declared_ = std::move(found);
   ++changes_;
   reads_.demanded = reads_.begun + 1;
-  for (auto& [key, one] : declared_) {
-    if (one.here && one.spec.after == SubscriptionSpec::After::now) one.start.read_clocks();
+  for (const auto& [key, one] : declared_) {
     if (!one.here || registry_.find(key.first, key.second) != nullptr) continue;
     has_news_ = true;
     for (DurableShard* const shard : parts_.source_shards(key.second))
@@ -176,13 +158,13 @@ void RegistryKeeper::review_servers() {
 Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
   Registry next = registry_;
   for (const auto& [key, one] : declared_) {
-    // A test may have written in this very millisecond, and its later events have marks.
-    const std::int64_t since_ms =
-        one.start.earliest_ms(sent, now_ms) + (parts_.context.config.test != nullptr ? 1 : 0);
-    if (!one.here || next.declare(key.first, key.second, one.spec, since_ms)) continue;
-    parts_.context.listener->log(LogLevel::error, "subscription.stalled",
-                                 "receiver=" + key.first + " source=" + key.second +
-                                     " error=the cluster has had 1023 subscriptions; reuse one");
+    if (!one.here) continue;
+    const Status added = next.declare(key.first, key.second, one.spec,
+                                      now_ms - (sent - one.since) / milliseconds(1));
+    if (added) continue;
+    parts_.context.listener->log(
+        LogLevel::error, "subscription.stalled",
+        "receiver=" + key.first + " source=" + key.second + " error=" + added.text());
   }
   if (servers_ != stored_servers_) next.note_servers(servers_);
   for (const Subscription& one : next.all()) {
@@ -216,7 +198,6 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
     // Even if this node knew the list, the shard's previous owner may not have.
     owes_sweeps_ |= std::exchange(served_unread_, false) && !read->all().empty();
     adopt(std::move(*read));
-    if (starts_known_at() > parts_.context.now) return;  // it has news, so it reads again then
     if (has_news_ || !edits_.empty()) return write();
     failure_ = {};
     return;
@@ -250,7 +231,6 @@ void RegistryKeeper::write() {
                   std::int64_t now_ms, std::uint64_t timeline) -> runtime::DocumentStore::Writes {
     // What was read before a failover may be lost, although its revision is the same.
     attempt->outdated = std::exchange(timeline_, timeline) != timeline;
-    attempt->outdated |= starts_known_at() > parts_.context.now;  // a host has attached meanwhile
     if (attempt->outdated) return {};
     attempt->next = with_own_news(sent, now_ms);
     for (Change& one : std::exchange(edits_, {})) {
@@ -272,18 +252,21 @@ void RegistryKeeper::write() {
     failure_ = {};
     owes_sweeps_ = false;
     adopt(attempt->next);
+    const auto end = [attempt](bool members_have_read) {
+      for (const Change& one : attempt->changes) {
+        if (one.awaits_members == members_have_read) one.done({});
+      }
+    };
+    end(false);
     parts_.ask_members(
-        kSyncMethod, {}, [](const ReplyView& /*reply*/) {},
-        [attempt] {
-          for (const Change& one : attempt->changes) one.done({});
-        });
+        kSyncMethod, {}, [](const std::string& /*name*/, const ReplyView& /*reply*/) {},
+        [end] { end(true); });
   });
 }
 
 void RegistryKeeper::end_changes(const Status& outcome) {
   failure_ = outcome;
   not_before_ = parts_.context.now + runtime::StoreLink::kRetryDelay;
-  for (auto& [key, one] : declared_) one.start.restart_wait();
   for (const Change& one : std::exchange(edits_, {})) one.done(outcome);
 }
 

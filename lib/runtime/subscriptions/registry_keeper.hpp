@@ -3,7 +3,7 @@
 
 #include "core/subscription/timeline_fence.hpp"
 #include "runtime/durable/document_store.hpp"
-#include "runtime/subscriptions/start_time.hpp"
+#include "runtime/subscriptions/parts.hpp"
 
 namespace shardbus::subscription {
 
@@ -11,6 +11,8 @@ namespace shardbus::subscription {
 inline constexpr std::string_view kSyncMethod = "sync_subscriptions";
 // With this action, the member only says whether its copy of the registry is empty.
 inline constexpr std::string_view kUnusedAction = "unused";
+
+using Key = std::pair<std::string, std::string>;  // receiver and source
 
 // A cluster without subscriptions reads the registry only at a join and after new leases, and never
 // writes it.
@@ -25,12 +27,19 @@ class RegistryKeeper {
   [[nodiscard]] const Registry& registry() const { return registry_; }
   // Counts the changes of the registry and of the declarations.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
+  [[nodiscard]] bool has_read() const { return reads_.succeeded > 0; }
+  // Whether the last read has failed in a way that needs an operator.
+  [[nodiscard]] bool is_damaged() const {
+    return failure_.code() == Errc::store_corrupt || failure_.code() == Errc::version_mismatch;
+  }
   // Whether this node has something to store in the registry, which may call for a sweep.
   [[nodiscard]] bool has_news() const { return has_news_; }
   // That of the registry's database, as of this node's last attempt to write.
   [[nodiscard]] std::uint64_t timeline() const { return timeline_; }
   // By the latest running release that has the subscription; null if none runs.
   [[nodiscard]] const SubscriptionSpec* declared(const Subscription& subscription) const;
+  // Whether such a release runs, and this node hosts its type.
+  [[nodiscard]] bool hosts(const Key& key) const;
   // See SubscriptionPort.
   bool may_serve(DurableShard& shard);
   // For a new incarnation of the node.
@@ -41,22 +50,24 @@ class RegistryKeeper {
   // `done` runs at once.
   void reach_databases(const std::string& type, Done done);
   // `done` gets ok once that is stored, and the members that answer have read it.
-  void change(Edit edit, Done done);
+  void change(Edit edit, Done done) { queue({std::move(edit), std::move(done), true}); }
+  // Likewise, but it does not wait for the members.
+  void store(Edit edit, Done done) { queue({std::move(edit), std::move(done), false}); }
 
   void step();
   [[nodiscard]] Time next_deadline() const;
   [[nodiscard]] bool is_busy() const { return store_.busy() || has_work(); }
 
  private:
-  using Key = std::pair<std::string, std::string>;  // receiver and source
   struct Declared {
     SubscriptionSpec spec;
-    StartTime start;
+    Time since;         // when this node first heard of it
     bool here = false;  // this node hosts the receiver, so it stores the declaration
   };
   struct Change {
     Edit edit;
     Done done;
+    bool awaits_members = true;
   };
 
   [[nodiscard]] bool awaits_read() const {
@@ -66,8 +77,7 @@ class RegistryKeeper {
   [[nodiscard]] bool has_read_as_member() const {
     return reads_.at_join != 0 && reads_.succeeded >= reads_.at_join;
   }
-  [[nodiscard]] Time starts_known_at() const;
-  [[nodiscard]] Time next_read() const;
+  void queue(Change change);
   void review_releases();
   void review_servers();
   [[nodiscard]] Registry with_own_news(Time sent, std::int64_t now_ms) const;

@@ -174,7 +174,10 @@ void SubscriptionAdmin::confirm(const Request& request, const ReplyAddress& to) 
   out.boolean(true);
   parts_.ask_members(
       "confirm_subscription", forwarded,
-      [noted](const ReplyView& reply) { *noted |= reply.ok() && reply.payload == kYes; }, done);
+      [noted](const std::string& /*name*/, const ReplyView& reply) {
+        *noted |= reply.ok() && reply.payload == kYes;
+      },
+      done);
 }
 
 void SubscriptionAdmin::tick() {

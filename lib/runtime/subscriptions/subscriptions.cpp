@@ -2,6 +2,7 @@
 
 #include "base/raised.hpp"
 #include "runtime/subscriptions/backlog_scan.hpp"
+#include "runtime/subscriptions/confirmations.hpp"
 #include "runtime/subscriptions/cursors.hpp"
 #include "runtime/subscriptions/lag_survey.hpp"
 #include "runtime/subscriptions/overdue_scan.hpp"
@@ -89,8 +90,14 @@ class NodeSubscriptions final : public runtime::Subscriptions {
            cursors_.advance(record, Delivery::decode(headers.event).value());
   }
 
+  runtime::HostVerdict judge_host(const std::string& type,
+                                  const release::Description& description) override {
+    return is_built_in_ ? confirmations_.judge(type, description) : runtime::HostVerdict();
+  }
+
   void step() override {
     if (!is_built_in_) return;
+    if (!stopped_) confirmations_.step();
     keeper_.step();
     if (keeper_.changes() == 0) return;
     const Raised queue_only(parts_.context.in_user_code);
@@ -106,6 +113,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
 
   [[nodiscard]] Time next_deadline() const override {
     Time next = std::min(keeper_.next_deadline(), next_review_);
+    if (!stopped_) next = std::min(next, confirmations_.next_deadline());
     for (const Work& work : works_) {
       if (work.sweep) next = std::min(next, work.sweep->next_deadline());
       if (work.overdue) next = std::min(next, work.overdue->next_deadline());
@@ -122,7 +130,9 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   void stop_receiving() override { receives_ = false; }
 
   void succeed(const Subscriptions& former) override {
-    keeper_.succeed(dynamic_cast<const NodeSubscriptions&>(former).keeper_);
+    const auto& before = dynamic_cast<const NodeSubscriptions&>(former);
+    keeper_.succeed(before.keeper_);
+    confirmations_.succeed(before.confirmations_);
   }
 
   [[nodiscard]] bool is_busy() const override {
@@ -134,7 +144,8 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       return work.flow &&
              (work.flow->is_busy() || std::ranges::any_of(work.scans, &BacklogScan::is_busy));
     };
-    return keeper_.is_busy() || std::ranges::any_of(keeper_.registry().all(), awaits_sweep) ||
+    return keeper_.is_busy() || confirmations_.is_busy() ||
+           std::ranges::any_of(keeper_.registry().all(), awaits_sweep) ||
            std::ranges::any_of(works_, sends);
   }
 
@@ -274,6 +285,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   const bool is_built_in_ = dynamic_cast<BacklogReader*>(&parts_.link.store()) != nullptr;
   TimelineFence fence_;
   RegistryKeeper keeper_{parts_, fence_};
+  Confirmations confirmations_{parts_, keeper_};
   Marks marks_{parts_};
   Cursors cursors_{parts_.table};
   SubscriptionAdmin admin_{parts_, keeper_, fence_};

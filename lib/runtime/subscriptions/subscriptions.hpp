@@ -2,6 +2,7 @@
 #pragma once
 
 #include "runtime/durable/durable_runtime.hpp"
+#include "runtime/shared/host_verdict.hpp"
 
 namespace shardbus::runtime {
 
@@ -11,6 +12,10 @@ class Subscriptions : public SubscriptionPort {
   // Attaches the result to `durable`. `ask` is as for the outbox.
   static std::unique_ptr<Subscriptions> create(DurableRuntime& durable, Catalog& catalog,
                                                Links& links, Outbox::Ask ask);
+
+  // For a host that is attaching or has attached; see Confirmations.
+  virtual HostVerdict judge_host(const std::string& type,
+                                 const release::Description& description) = 0;
 
   // After the handlers of a pass, and before its commit.
   virtual void step() = 0;

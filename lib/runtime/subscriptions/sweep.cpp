@@ -2,8 +2,6 @@
 
 #include <bit>
 
-#include "wire/fields.hpp"
-
 namespace shardbus::subscription {
 namespace {
 
@@ -17,7 +15,7 @@ void Sweep::step() {
   if (next_deadline() > parts_.context.now) return;
   if (stage_ == Stage::reach_databases) return reach_databases();
   if (stage_ == Stage::confirm_sources)
-    return ask_members("source", subscription_.source, Stage::list_sources);
+    return take_census(LeaseCensus::Of::sources, subscription_.source, Stage::list_sources);
   if ((stage_ == Stage::listed && failed_.empty()) || saved_ + kSaveEvery <= parts_.context.now)
     return save();
   if (failed_.size() < kFailedMax) {
@@ -27,7 +25,7 @@ void Sweep::step() {
   // The receivers may be away for long, and sources need their marks meanwhile.
   for (const std::string& id : std::exchange(failed_, {})) mark(id);
   if (stage_ != Stage::confirm_receivers) return back_off();
-  ask_members("receiver", subscription_.receiver, Stage::list_cursors);
+  take_census(LeaseCensus::Of::receivers, subscription_.receiver, Stage::list_cursors);
 }
 
 void Sweep::back_off() {
@@ -52,39 +50,13 @@ void Sweep::reach_databases() {
   });
 }
 
-void Sweep::ask_members(std::string_view role, const std::string& type, Stage next) {
-  const std::vector<DatabaseServer> servers = parts_.servers();
-  std::string request;
-  wire::Writer out(request);
-  out.map(2);
-  out.str(role);
-  out.str(type);
-  out.str("timelines");
-  out.map(servers.size());
-  for (const DatabaseServer& server : servers) {
-    out.uint(server.database);
-    out.uint(server.timeline);
-  }
+void Sweep::take_census(LeaseCensus::Of role, const std::string& type, Stage next) {
   ++open_;
-  const auto self = shared_from_this();
-  // With several databases, any member may later serve a shard without reading the registry again.
-  const auto unread = std::make_shared<Status>();
-  parts_.ask_members(
-      kSyncMethod, request,
-      [self, unread](const ReplyView& reply) {
-        const bool lacks_store = reply.error == Errc::config_mismatch;
-        if (!reply.ok() && !lacks_store && self->parts_.link.databases() != nullptr)
-          *unread = reply.status();
-        if (reply.ok()) self->census_.note(reply.payload);
-      },
-      [self, unread, type, next] {
-        --self->open_;
-        if (!*unread) return self->stall("a member cannot read the list: " + unread->message());
-        if (!self->census_.is_complete())
-          return self->stall("no node confirms some leases of " + type + "; check its hosts");
-        self->census_ = {};
-        self->stage_ = next;
-      });
+  census_.take(parts_, role, type, [self = shared_from_this(), next](const Status& complete) {
+    --self->open_;
+    if (!complete) return self->stall(complete.text());
+    self->stage_ = next;
+  });
 }
 
 void Sweep::read_page(BacklogQuery& query, void (Sweep::*take)(const Page&)) {

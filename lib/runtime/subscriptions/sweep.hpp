@@ -36,7 +36,7 @@ class Sweep : public std::enable_shared_from_this<Sweep> {
   };
 
   void reach_databases();
-  void ask_members(std::string_view role, const std::string& type, Stage next);
+  void take_census(LeaseCensus::Of role, const std::string& type, Stage next);
   void read_page(BacklogQuery& query, void (Sweep::*take)(const Page&));
   void on_sources(const Page& page);
   void on_cursors(const Page& page);

@@ -51,6 +51,7 @@ TEST_P(FreshEvents, AFollowerCausesNoReadAndItsCursorsOutlastARestart) {
 TEST_P(FreshEvents, ASubscriptionCausesNoRead) {
   copied = 0;
   node_->host<Copy>().check();
+  node_->wait_ready(60s).check();
   const auto add_and_await = [this](std::uint64_t revision) {
     return sum().ask<int>("add", 1) && eventually([revision] { return copied == revision; });
   };
@@ -62,6 +63,25 @@ TEST_P(FreshEvents, ASubscriptionCausesNoRead) {
     quiet = reads == control_.reads ? quiet + 1 : 0;
   }
   EXPECT_EQ(quiet, 20);
+}
+
+struct Late {
+  static constexpr auto kDefinition = define("late", subscribes<int>("sum", "note").after("now"));
+  int state = 0;
+  void handle(const SourceEvent<int>& one) { copied = one.revision; }
+};
+
+TEST_P(FreshEvents, ANodeIsReadyOnlyOnceItsNewSubscriptionHasBegun) {
+  copied = 0;
+  control_.down = true;
+  node_->host<Late>().check();
+  EXPECT_TRUE(eventually([this] {
+    return node_->wait_ready(0s).text().starts_with("the new subscription of late to sum");
+  }));
+  control_.down = false;
+  node_->wait_ready(60s).check();
+  ASSERT_TRUE(sum().ask<int>("add", 1, 60s));
+  EXPECT_TRUE(eventually([] { return copied == 1; }));
 }
 
 TEST_P(FreshEvents, AnEraseRemovesThemFromMemoryToo) {

@@ -265,6 +265,19 @@ TEST(SubscriptionFence, RefusesAHigherTimelineThatARestoreHasReplaced) {
   EXPECT_FALSE(fence.refuses(1, 9));
 }
 
+TEST(SubscriptionRegistry, AConfirmationIsStoredAndEndsWithTheSubscription) {
+  const auto reread = [](const Registry& any) { return Registry::decode(any.encode()).value(); };
+  Registry registry;
+  ASSERT_TRUE(registry.declare("copy", "room", {.method = "record"}, 5));
+  EXPECT_FALSE(reread(registry).all().at(0).confirmed);
+  registry.find_live("copy", "room")->confirmed = true;
+  ASSERT_TRUE(registry.declare("copy", "room", {.method = "keep", .buckets = 2}, 6));
+  EXPECT_TRUE(reread(registry).all().at(0).confirmed);
+  registry.find_live("copy", "room")->removed = true;
+  ASSERT_TRUE(registry.declare("copy", "room", {.method = "keep", .buckets = 2}, 7));
+  EXPECT_FALSE(reread(registry).all().at(0).confirmed);
+}
+
 TEST(SubscriptionRegistry, OnlyAnEpochThatWasLeftOutCallsForASweep) {
   Subscription one;
   for (const std::uint64_t epoch : {7U, 7U, 8U, 7U, 9U}) one.note_epoch(epoch);

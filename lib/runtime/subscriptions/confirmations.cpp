@@ -1,0 +1,153 @@
+#include "runtime/subscriptions/confirmations.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+// Then a database or a member counts as silent. By default, workers wait for five seconds.
+constexpr Duration kHostPatience = std::chrono::seconds(3);
+
+// What a census is valid for. A failover may lose a declaration, and another may take its place.
+auto declaration_of(const Subscription& one, std::uint64_t timeline) {
+  return std::tuple(one.since_ms, one.sweeps, timeline);
+}
+
+}  // namespace
+
+struct Confirmations::Attempt {
+  Key key;
+  SubscriptionSpec spec;
+  Time patient_until, wanted_until = patient_until, not_before{};
+  Status obstacle{Errc::not_ready, "the store or a member is slow to answer; try again"};
+  std::uint32_t setbacks = 0;
+  bool busy = false;
+  LeaseCensus census{};
+  decltype(declaration_of({}, 0)) counted_for{};
+};
+
+bool Confirmations::is_confirmed(const Key& key) const {
+  if (!keeper_.has_read()) return inherited_.contains(key);
+  const Subscription* const stored = keeper_.registry().find(key.first, key.second);
+  return stored != nullptr && !stored->removed && stored->confirmed;
+}
+
+void Confirmations::succeed(const Confirmations& former) {
+  if (!former.keeper_.has_read()) inherited_ = former.inherited_;
+  for (const Subscription& one : former.keeper_.registry().all()) {
+    if (one.confirmed && !one.removed) inherited_.emplace(one.receiver, one.source);
+  }
+}
+
+Confirmations::Attempt& Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
+  const Time until = parts_.context.now + kHostPatience;
+  AttemptPtr& attempt = attempts_[key];
+  if (attempt == nullptr) attempt = std::make_shared<Attempt>(Attempt{key, spec, until});
+  attempt->wanted_until = until;
+  return *attempt;
+}
+
+// A damaged registry must not stop the host's other types. That is logged as an error.
+runtime::HostVerdict Confirmations::judge(const std::string& receiver,
+                                          const release::Description& description) {
+  runtime::HostVerdict verdict;
+  for (const auto& [source, spec] : description.subscriptions) {
+    const Key key{receiver, source};
+    if (is_confirmed(key) || keeper_.is_damaged()) continue;
+    const bool has_room = attempts_.size() < Registry::kSubscriptionsMax || attempts_.contains(key);
+    const Attempt* const attempt = has_room ? &want(key, spec) : nullptr;
+    const bool waits = attempt != nullptr && parts_.context.now < attempt->patient_until;
+    if (!waits && spec.after != SubscriptionSpec::After::now) continue;
+    std::string why = "the new subscription of " + receiver;
+    why += " to " + source + " has not begun: ";
+    why += attempt != nullptr ? attempt->obstacle.text() : "too many others are new; try again";
+    if (!waits) return {runtime::HostVerdict::Kind::refuse, std::move(why)};
+    verdict = {runtime::HostVerdict::Kind::wait, std::move(why)};
+  }
+  return verdict;
+}
+
+void Confirmations::step() {
+  if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes()) {
+    for (const Subscription& one : keeper_.registry().all()) {
+      const Key key{one.receiver, one.source};
+      if (!one.removed && !one.confirmed && keeper_.hosts(key)) want(key, one.spec);
+    }
+  }
+  std::erase_if(attempts_, [this](const auto& entry) {
+    const auto& [key, attempt] = entry;
+    const bool is_wanted = parts_.context.now < attempt->wanted_until || keeper_.hosts(key);
+    return is_confirmed(key) || (!is_wanted && !attempt->busy);
+  });
+  for (const auto& [key, attempt] : attempts_) {
+    if (attempt->busy || attempt->not_before > parts_.context.now) continue;
+    attempt->busy = true;
+    keeper_.refresh([this, attempt = attempt](const Status& read) {
+      read ? on_read(attempt) : end_round(*attempt, read);
+    });
+  }
+}
+
+Time Confirmations::next_deadline() const {
+  Time next = kNever;
+  for (const auto& [key, attempt] : attempts_) {
+    if (!attempt->busy) next = std::min(next, attempt->not_before);
+  }
+  return next;
+}
+
+bool Confirmations::is_busy() const {
+  return std::ranges::any_of(attempts_, [this](const auto& entry) {
+    return parts_.context.now < entry.second->patient_until;
+  });
+}
+
+void Confirmations::on_read(const AttemptPtr& attempt) {
+  if (is_confirmed(attempt->key)) return end_round(*attempt, {});
+  if (parts_.context.joining)
+    return end_round(*attempt, {Errc::not_ready, "this node has not joined its cluster"});
+  if (parts_.context.has_member_before_0_4) {
+    attempt->patient_until = {};
+    return end_round(*attempt, {Errc::not_ready,
+                                "a member before 0.4.0 would not keep its events; finish the "
+                                "upgrade first, or subscribe after 0"});
+  }
+  const auto& [receiver, source] = attempt->key;
+  const Subscription* const stored = keeper_.registry().find(receiver, source);
+  stored == nullptr || stored->removed ? declare(attempt) : take_census(attempt, *stored);
+}
+
+void Confirmations::declare(const AttemptPtr& attempt) {
+  auto edit = [attempt](Registry& registry, std::int64_t now_ms) -> Status {
+    const auto& [receiver, source] = attempt->key;
+    if (registry.find_live(receiver, source) != nullptr) return {};
+    return registry.declare(receiver, source, attempt->spec, now_ms);
+  };
+  keeper_.store(std::move(edit),
+                [this, attempt](const Status& stored) { end_round(*attempt, stored); });
+}
+
+void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& stored) {
+  const auto declaration = declaration_of(stored, keeper_.timeline());
+  if (std::exchange(attempt->counted_for, declaration) != declaration) attempt->census = {};
+  auto confirm = [this, attempt, declaration](Registry& registry, std::int64_t /*now_ms*/) {
+    Subscription* const one = registry.find_live(attempt->key.first, attempt->key.second);
+    if (one != nullptr && declaration_of(*one, keeper_.timeline()) == declaration)
+      one->confirmed = true;
+    return Status();
+  };
+  auto counted = [this, attempt, confirm](const Status& known) {
+    if (!known) return end_round(*attempt, known);
+    keeper_.store(confirm, [this, attempt](const Status& noted) { end_round(*attempt, noted); });
+  };
+  attempt->census.take(parts_, LeaseCensus::Of::sources_if_any, stored.source, std::move(counted));
+}
+
+void Confirmations::end_round(Attempt& attempt, const Status& outcome) const {
+  constexpr std::uint32_t kDoublingsMax = 7;
+  attempt.busy = false;
+  if (outcome) return;
+  attempt.obstacle = outcome;
+  attempt.not_before =
+      parts_.context.now + milliseconds(5 << std::min(attempt.setbacks++, kDoublingsMax));
+}
+
+}  // namespace shardbus::subscription

@@ -1,0 +1,233 @@
+"""What is written after a subscriber's worker has started is delivered, whoever writes it."""
+
+import concurrent.futures
+import contextlib
+
+import pytest
+import shardbus
+from archives import archive, kept, operate
+from cluster import PATIENT, Cluster
+from rooms import TIMEOUT, Brief, Room, post, serving
+from waiting import wait_until
+
+Late = archive("late", "room", after="now")
+
+
+class Database:
+    """The test sets its clock, and can hold back or refuse the lease of the list."""
+
+    def __init__(self, postgres, url):
+        self.postgres, self.url = postgres, url
+        self.sql("""
+            BEGIN;
+            CREATE TABLE public.controls AS SELECT 0 AS ahead_ms, false AS held, false AS refused;
+            CREATE OR REPLACE FUNCTION shardbus.now_ms() RETURNS bigint LANGUAGE sql AS $$
+              SELECT floor(date_part('epoch', clock_timestamp()) * 1000)::bigint + ahead_ms
+              FROM public.controls $$;
+            ALTER PROCEDURE shardbus.acquire_mapped RENAME TO acquire_at_once;
+            CREATE PROCEDURE shardbus.acquire_mapped(
+              a bigint, b bigint, c bytea, d bigint, e bigint, asked shardbus.mapped_request[],
+              INOUT o_now bigint, INOUT o_epochs bytea) LANGUAGE plpgsql AS $$ BEGIN
+              IF EXISTS (SELECT FROM shardbus.types
+                         WHERE type = asked[1].type AND name = '$subscriptions') THEN
+                WHILE (SELECT held FROM public.controls) LOOP
+                  PERFORM pg_sleep(0.01);
+                END LOOP;
+                IF (SELECT refused FROM public.controls) THEN RAISE 'out of order'; END IF;
+              END IF;
+              CALL shardbus.acquire_at_once(a, b, c, d, e, asked, o_now, o_epochs);
+            END $$;
+            COMMIT""")
+
+    def sql(self, text):
+        return self.postgres.sql(text, self.url)
+
+    def step(self, milliseconds):
+        self.sql(f"UPDATE public.controls SET ahead_ms = ahead_ms + {milliseconds}")
+
+    @contextlib.contextmanager
+    def list_is(self, fault):
+        self.sql(f"UPDATE public.controls SET {fault} = true")
+        try:
+            yield
+        finally:
+            self.sql(f"UPDATE public.controls SET {fault} = false")
+
+    def await_held_call(self):
+        wait_until(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep' "
+                                    "AND datname = current_database()"), "a call waits", TIMEOUT)
+
+
+class Pair:
+    """The subscriber attaches to one node. The sources are on the other, which writes without
+    marks until it has read the list."""
+
+    def __init__(self, cluster, postgres, url):
+        self.cluster = cluster
+        self.node, self.other = cluster.start("a", "b")
+        cluster.worker(self.other, [Room, Brief])
+        cluster.wait(types=["room", "brief"])
+        self.room, self.brief = (self.other.client.entity(name, "a") for name in ("room", "brief"))
+        post(self.room, "unwanted")
+        self.first = Database(postgres, url)
+
+    def start(self, subscriber, node=None, timeout=TIMEOUT):
+        worker = shardbus.Worker((node or self.node).address, [subscriber]).start(timeout)
+        self.cluster.callback(worker.stop)
+        return worker
+
+    def expect_refusal(self, subscriber, reason, node=None):
+        """The worker keeps trying, and the first answers may have no reason yet."""
+        worker = shardbus.Worker((node or self.node).address, [subscriber])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            started = pool.submit(worker.start, TIMEOUT)
+            wait_until(lambda: started.done() or reason in str(worker.link.session.rejection),
+                       f"it is refused with: {reason}", TIMEOUT)
+            worker.link.stop_waiting()
+        worker.stop()
+        assert isinstance(started.exception(), shardbus.NotReady)
+
+    def add_database(self):
+        postgres = self.first.postgres
+        url = postgres.new_database()
+        self.order("add", "second", url.replace(f":{postgres.password}", ""))
+        self.node.daemon.wait_for_line("database=second")
+        return Database(postgres, url)
+
+    def order(self, *words):
+        wait_until(lambda: self.node.ctl("store", *words, "--store", self.first.url)
+                   .returncode == 0, f"store {words} succeeds", TIMEOUT)
+
+    def delivered(self, source="room"):
+        operate(self.node, "wait", "late", source)
+        return kept(self.node, "late", "a")
+
+
+@pytest.fixture(name="pair")
+def fixture_pair(postgres, monkeypatch):
+    monkeypatch.setenv("PGPASSWORD", postgres.password)
+    url = postgres.new_database()
+    times = ("--lease-time", "600s", "--store-timeout", "600s")
+    with Cluster(*PATIENT, "--store", url, *times) as cluster:
+        yield Pair(cluster, postgres, url)
+
+
+@pytest.mark.parametrize("after", [0, "oldest", "now"])
+def test_events_that_are_trimmed_at_once_are_spared(pair, after):
+    def start_and_write():
+        pair.start(archive("late", "brief", after=after))
+        post(pair.brief, *range(10))
+
+    with concurrent.futures.ThreadPoolExecutor() as pool, pair.first.list_is("held"):
+        written = pool.submit(start_and_write)
+        pair.first.await_held_call()
+        post(pair.room, "the other node still writes")
+    written.result()
+    assert pair.delivered("brief") == list(map(str, range(10)))
+
+
+def test_now_is_refused_until_the_owner_of_its_sources_knows_it(pair):
+    late = archive("late", "brief", after="now")
+    pair.other.pause()
+    try:
+        pair.expect_refusal(late, "the member b has not read")
+    finally:
+        pair.other.resume()
+    pair.start(late)
+    post(pair.brief, *range(10))
+    assert pair.delivered("brief") == list(map(str, range(10)))
+
+
+def test_a_second_worker_does_not_take_a_stored_subscription_for_a_known_one(pair):
+    third = pair.cluster.add("c")
+    pair.cluster.wait()
+    pair.other.pause()
+    try:
+        for node in (pair.node, third):
+            pair.expect_refusal(Late, "the member b has not read", node)
+    finally:
+        pair.other.resume()
+
+
+def test_now_is_refused_while_it_cannot_be_stored(pair):
+    with pair.first.list_is("refused"):
+        pair.expect_refusal(Late, "out of order")
+    pair.start(Late)
+    post(pair.room, "wanted")
+    assert pair.delivered() == ["wanted"]
+
+
+@pytest.mark.parametrize("fault", ["held", "refused"])
+def test_a_subscriber_that_needs_every_event_starts_during_an_outage(pair, fault):
+    with pair.first.list_is(fault):
+        pair.start(archive("late", "room"))
+        post(pair.room, "second")
+    assert pair.delivered() == ["unwanted", "second"]
+
+
+def test_a_known_subscription_needs_neither_the_store_nor_the_other_members(pair):
+    pair.start(Late).stop()
+    pair.other.pause()
+    try:
+        with pair.first.list_is("refused"):
+            pair.start(Late)
+    finally:
+        pair.other.resume()
+    post(pair.room, "wanted")
+    assert pair.delivered() == ["wanted"]
+
+
+def test_other_workers_do_not_wait_behind_a_new_subscriber(pair):
+    @shardbus.host("other", shards=1)
+    class Other:
+        def greet(self):
+            return "hello"
+
+    with concurrent.futures.ThreadPoolExecutor() as pool, pair.first.list_is("held"):
+        started = pool.submit(pair.start, Late)
+        pair.first.await_held_call()
+        pair.start(Other)
+        assert pair.node.client.entity("other", "a").ask("greet", None, TIMEOUT) == "hello"
+        assert not started.done()
+    started.result()
+
+
+@pytest.mark.parametrize("step_ms", [-10_000, 10_000])
+def test_a_clock_that_is_stepped_loses_no_event(pair, step_ms):
+    pair.start(Late)
+    pair.first.step(step_ms)
+    post(pair.room, "wanted")
+    assert pair.delivered() == ["wanted"]
+
+
+def test_a_database_whose_clock_is_behind_loses_no_event(pair):
+    second = pair.add_database()
+    pair.order("move", "room", "--to", "second")
+    second.step(-15_000)
+    post(pair.room, "unwanted")
+    pair.start(Late)
+    post(pair.room, "wanted")
+    assert pair.delivered() == ["wanted"]
+
+
+def test_now_does_not_reach_back_by_a_slow_write_of_the_list(postgres):
+    url = postgres.new_database()
+    with serving(url) as node:
+        room = node.client.entity("room", "a")
+        post(room, "unwanted")
+        postgres.sql("""
+            CREATE FUNCTION linger() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+              PERFORM pg_sleep(1.5) FROM shardbus.types
+              WHERE type = NEW.type AND name = '$subscriptions';
+              RETURN NULL;
+            END $$;
+            CREATE TRIGGER linger AFTER UPDATE ON shardbus.leases FOR EACH ROW
+            WHEN (NEW.epoch > OLD.epoch) EXECUTE FUNCTION linger();
+            SELECT pg_sleep(0.5);  -- the age of the event""", url)
+        worker = shardbus.Worker(node.address, [Late]).start(TIMEOUT)
+        try:
+            post(room, "wanted")
+            operate(node, "wait", "late", "room")
+            assert kept(node, "late", "a") == ["wanted"]
+        finally:
+            worker.stop()
