@@ -47,9 +47,10 @@ void DataInspector::add_entity_counters(DataStatus& status) {
   for (const EntityKind& kind : parts_.entities.table.kinds()) operations += kind.history->size();
 }
 
-std::string DataInspector::unsettled() {
+std::string DataInspector::unsettled() const {
   std::string why = parts_.shards.unsettled();
-  Subscriptions* const subscriptions = parts_.storage ? parts_.storage->subscriptions() : nullptr;
+  const Subscriptions* const subscriptions =
+      parts_.storage ? parts_.storage->subscriptions() : nullptr;
   if (subscriptions == nullptr) return why;
   for (std::uint32_t i = 0; why.empty() && i < parts_.catalog.size(); ++i) {
     const TypeInfo& type = parts_.catalog.at(i);

@@ -50,7 +50,7 @@ class DataInspector {
     return std::chrono::duration_cast<milliseconds>(parts_.context.now - parts_.born);
   }
   // Why some shard cannot be reached at once, or a subscriber in this process has not begun.
-  [[nodiscard]] std::string unsettled();
+  [[nodiscard]] std::string unsettled() const;
   [[nodiscard]] DataStatus status();
   [[nodiscard]] Marks marks() const;  // of all its regions and routes, too
 

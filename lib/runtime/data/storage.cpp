@@ -20,7 +20,7 @@ Storage::Storage(DataPlane& plane) : entities_(plane.parts().entities) {
     durable_ = std::make_unique<DurableRuntime>(entities_, parts.catalog, parts.links, ask);
     subscriptions_ = Subscriptions::create(*durable_, parts.catalog, parts.links, ask);
     running_ = subscriptions_.get();
-    parts.front.held_hellos().set_judge(std::bind_front(&Subscriptions::judge_host, running_));
+    parts.front.held_hellos().set_judge(std::bind_front(&Subscriptions::admit_host, running_));
   }
   if (plane.config().remember.custom != nullptr)
     remember_ = std::make_unique<RememberRuntime>(entities_, parts.node, tell);

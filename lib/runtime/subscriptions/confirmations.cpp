@@ -37,28 +37,35 @@ void Confirmations::succeed(const Confirmations& former) {
   }
 }
 
-Confirmations::Attempt& Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
+void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
+  if (is_confirmed(key)) return;
   const Time until = parts_.context.now + kHostPatience;
   AttemptPtr& attempt = attempts_[key];
   if (attempt == nullptr) attempt = std::make_shared<Attempt>(Attempt{key, spec, until});
   attempt->wanted_until = until;
-  return *attempt;
+}
+
+void Confirmations::request(const std::string& receiver, const release::Description& description) {
+  for (const auto& [source, spec] : description.subscriptions) {
+    const Key key{receiver, source};
+    if (attempts_.size() < Registry::kSubscriptionsMax || attempts_.contains(key)) want(key, spec);
+  }
 }
 
 // A damaged registry must not stop the host's other types. That is logged as an error.
 runtime::HostVerdict Confirmations::judge(const std::string& receiver,
-                                          const release::Description& description) {
+                                          const release::Description& description) const {
   runtime::HostVerdict verdict;
   for (const auto& [source, spec] : description.subscriptions) {
     const Key key{receiver, source};
     if (is_confirmed(key) || keeper_.is_damaged()) continue;
-    const bool has_room = attempts_.size() < Registry::kSubscriptionsMax || attempts_.contains(key);
-    const Attempt* const attempt = has_room ? &want(key, spec) : nullptr;
+    const auto found = attempts_.find(key);
+    const Attempt* const attempt = found == attempts_.end() ? nullptr : found->second.get();
     const bool waits = attempt != nullptr && parts_.context.now < attempt->patient_until;
     if (!waits && spec.after != SubscriptionSpec::After::now) continue;
     std::string why = "the new subscription of " + receiver;
     why += " to " + source + " has not begun: ";
-    why += attempt != nullptr ? attempt->obstacle.text() : "too many others are new; try again";
+    why += attempt != nullptr ? attempt->obstacle.text() : "it waits behind others; try again";
     if (!waits) return {runtime::HostVerdict::Kind::refuse, std::move(why)};
     verdict = {runtime::HostVerdict::Kind::wait, std::move(why)};
   }
@@ -66,15 +73,14 @@ runtime::HostVerdict Confirmations::judge(const std::string& receiver,
 }
 
 void Confirmations::step() {
-  if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes()) {
-    for (const Subscription& one : keeper_.registry().all()) {
-      const Key key{one.receiver, one.source};
-      if (!one.removed && !one.confirmed && keeper_.hosts(key)) want(key, one.spec);
-    }
+  const bool has_lost_inherited = keeper_.has_read() && !std::exchange(inherited_, {}).empty();
+  if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes() || has_lost_inherited) {
+    hosted_ = keeper_.hosted();
+    for (const auto& [key, spec] : hosted_) want(key, spec);
   }
   std::erase_if(attempts_, [this](const auto& entry) {
     const auto& [key, attempt] = entry;
-    const bool is_wanted = parts_.context.now < attempt->wanted_until || keeper_.hosts(key);
+    const bool is_wanted = parts_.context.now < attempt->wanted_until || hosted_.contains(key);
     return is_confirmed(key) || (!is_wanted && !attempt->busy);
   });
   for (const auto& [key, attempt] : attempts_) {

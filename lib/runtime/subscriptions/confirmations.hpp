@@ -16,8 +16,11 @@ class Confirmations {
  public:
   Confirmations(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
 
-  // Also begins to store and confirm the subscriptions that need it. Ask again for the outcome.
-  runtime::HostVerdict judge(const std::string& receiver, const release::Description& description);
+  // For a host that wants to attach. It has to repeat this while it waits. The subscriptions of
+  // those that have attached need no request.
+  void request(const std::string& receiver, const release::Description& description);
+  [[nodiscard]] runtime::HostVerdict judge(const std::string& receiver,
+                                           const release::Description& description) const;
   // For a new incarnation of the node, which may find the first database down.
   void succeed(const Confirmations& former);
 
@@ -31,7 +34,7 @@ class Confirmations {
   using AttemptPtr = std::shared_ptr<Attempt>;
 
   [[nodiscard]] bool is_confirmed(const Key& key) const;
-  Attempt& want(const Key& key, const SubscriptionSpec& spec);
+  void want(const Key& key, const SubscriptionSpec& spec);
   void on_read(const AttemptPtr& attempt);
   void declare(const AttemptPtr& attempt);
   void take_census(const AttemptPtr& attempt, const Subscription& stored);
@@ -40,6 +43,7 @@ class Confirmations {
   const Parts& parts_;
   RegistryKeeper& keeper_;
   std::map<Key, AttemptPtr> attempts_;
+  std::map<Key, SubscriptionSpec> hosted_;  // as of `seen_changes_`
   std::set<Key> inherited_;  // these count as confirmed until the registry has been read
   std::uint64_t seen_changes_ = 0;
 };

@@ -31,9 +31,12 @@ const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscriptio
   return found == declared_.end() ? nullptr : &found->second.spec;
 }
 
-bool RegistryKeeper::hosts(const Key& key) const {
-  const auto found = declared_.find(key);
-  return found != declared_.end() && found->second.here;
+std::map<Key, SubscriptionSpec> RegistryKeeper::hosted() const {
+  std::map<Key, SubscriptionSpec> found;
+  for (const auto& [key, one] : declared_) {
+    if (one.here) found.emplace(key, one.spec);
+  }
+  return found;
 }
 
 // The registry is in the first database, whose outage must not stop the shards of the others. A

@@ -38,8 +38,8 @@ class RegistryKeeper {
   [[nodiscard]] std::uint64_t timeline() const { return timeline_; }
   // By the latest running release that has the subscription; null if none runs.
   [[nodiscard]] const SubscriptionSpec* declared(const Subscription& subscription) const;
-  // Whether such a release runs, and this node hosts its type.
-  [[nodiscard]] bool hosts(const Key& key) const;
+  // Those whose receivers this node hosts.
+  [[nodiscard]] std::map<Key, SubscriptionSpec> hosted() const;
   // See SubscriptionPort.
   bool may_serve(DurableShard& shard);
   // For a new incarnation of the node.

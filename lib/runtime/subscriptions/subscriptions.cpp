@@ -90,15 +90,20 @@ class NodeSubscriptions final : public runtime::Subscriptions {
            cursors_.advance(record, Delivery::decode(headers.event).value());
   }
 
-  runtime::HostVerdict judge_host(const std::string& type,
+  runtime::HostVerdict admit_host(const std::string& type,
                                   const release::Description& description) override {
+    if (is_built_in_) confirmations_.request(type, description);
+    return judge_host(type, description);
+  }
+  [[nodiscard]] runtime::HostVerdict judge_host(
+      const std::string& type, const release::Description& description) const override {
     return is_built_in_ ? confirmations_.judge(type, description) : runtime::HostVerdict();
   }
 
   void step() override {
     if (!is_built_in_) return;
-    if (!stopped_) confirmations_.step();
     keeper_.step();
+    if (!stopped_) confirmations_.step();
     if (keeper_.changes() == 0) return;
     const Raised queue_only(parts_.context.in_user_code);
     if (reviewed_ != keeper_.changes() || next_review_ <= parts_.context.now ||

@@ -13,9 +13,11 @@ class Subscriptions : public SubscriptionPort {
   static std::unique_ptr<Subscriptions> create(DurableRuntime& durable, Catalog& catalog,
                                                Links& links, Outbox::Ask ask);
 
-  // For a host that is attaching or has attached; see Confirmations.
-  virtual HostVerdict judge_host(const std::string& type,
+  // For a host that wants to attach, and for one that has; see Confirmations.
+  virtual HostVerdict admit_host(const std::string& type,
                                  const release::Description& description) = 0;
+  [[nodiscard]] virtual HostVerdict judge_host(const std::string& type,
+                                               const release::Description& description) const = 0;
 
   // After the handlers of a pass, and before its commit.
   virtual void step() = 0;
