@@ -3,8 +3,10 @@
 namespace shardbus::subscription {
 namespace {
 
-// Then a database or a member counts as silent. By default, workers wait for five seconds.
-constexpr Duration kHostPatience = std::chrono::seconds(3);
+// Then a database or a member counts as silent. Workers try their next address after three seconds.
+constexpr Duration kHostPatience = std::chrono::seconds(2);
+// A worker that comes back from its other addresses must not have to wait again.
+constexpr Duration kRemembered = std::chrono::seconds(60);
 
 // What a census is valid for. A failover may lose a declaration, and another may take its place.
 auto declaration_of(const Subscription& one, std::uint64_t timeline) {
@@ -25,16 +27,8 @@ struct Confirmations::Attempt {
 };
 
 bool Confirmations::is_confirmed(const Key& key) const {
-  if (!keeper_.has_read()) return inherited_.contains(key);
   const Subscription* const stored = keeper_.registry().find(key.first, key.second);
   return stored != nullptr && !stored->removed && stored->confirmed;
-}
-
-void Confirmations::succeed(const Confirmations& former) {
-  if (!former.keeper_.has_read()) inherited_ = former.inherited_;
-  for (const Subscription& one : former.keeper_.registry().all()) {
-    if (one.confirmed && !one.removed) inherited_.emplace(one.receiver, one.source);
-  }
 }
 
 void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
@@ -62,9 +56,9 @@ runtime::HostVerdict Confirmations::judge(const std::string& receiver,
     const auto found = attempts_.find(key);
     const Attempt* const attempt = found == attempts_.end() ? nullptr : found->second.get();
     const bool waits = attempt != nullptr && parts_.context.now < attempt->patient_until;
-    if (!waits && spec.after != SubscriptionSpec::After::now) continue;
-    std::string why = "the new subscription of " + receiver;
-    why += " to " + source + " has not begun: ";
+    if (!waits && spec.after == SubscriptionSpec::After::zero) continue;
+    std::string why = "the subscription of " + receiver;
+    why += " to " + source + (keeper_.has_read() ? " has not begun: " : " may not have begun: ");
     why += attempt != nullptr ? attempt->obstacle.text() : "it waits behind others; try again";
     if (!waits) return {runtime::HostVerdict::Kind::refuse, std::move(why)};
     verdict = {runtime::HostVerdict::Kind::wait, std::move(why)};
@@ -73,18 +67,17 @@ runtime::HostVerdict Confirmations::judge(const std::string& receiver,
 }
 
 void Confirmations::step() {
-  const bool has_lost_inherited = keeper_.has_read() && !std::exchange(inherited_, {}).empty();
-  if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes() || has_lost_inherited) {
+  if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes()) {
     hosted_ = keeper_.hosted();
     for (const auto& [key, spec] : hosted_) want(key, spec);
   }
   std::erase_if(attempts_, [this](const auto& entry) {
     const auto& [key, attempt] = entry;
-    const bool is_wanted = parts_.context.now < attempt->wanted_until || hosted_.contains(key);
-    return is_confirmed(key) || (!is_wanted && !attempt->busy);
+    const bool is_forgotten = attempt->wanted_until + kRemembered <= parts_.context.now;
+    return is_confirmed(key) || (is_forgotten && !attempt->busy && !hosted_.contains(key));
   });
   for (const auto& [key, attempt] : attempts_) {
-    if (attempt->busy || attempt->not_before > parts_.context.now) continue;
+    if (next_round(*attempt) > parts_.context.now) continue;
     attempt->busy = true;
     keeper_.refresh([this, attempt = attempt](const Status& read) {
       read ? on_read(attempt) : end_round(*attempt, read);
@@ -92,11 +85,14 @@ void Confirmations::step() {
   }
 }
 
+Time Confirmations::next_round(const Attempt& attempt) const {
+  const bool is_wanted = parts_.context.now < attempt.wanted_until || hosted_.contains(attempt.key);
+  return is_wanted && !attempt.busy ? attempt.not_before : kNever;
+}
+
 Time Confirmations::next_deadline() const {
   Time next = kNever;
-  for (const auto& [key, attempt] : attempts_) {
-    if (!attempt->busy) next = std::min(next, attempt->not_before);
-  }
+  for (const auto& [key, attempt] : attempts_) next = std::min(next, next_round(*attempt));
   return next;
 }
 

@@ -10,8 +10,8 @@ namespace shardbus::subscription {
 // A subscription is confirmed once it is stored, and the holders of its source's leases have read
 // it. Later holders read it first, so each later event is committed with a mark.
 //
-// Only marks tell `now` which events are new, so its hosts are refused until then. Any other
-// subscription begins with what is retained, so its hosts start without that if it takes long.
+// Until then, events may be trimmed. Only `after=0` reports that as a gap, so only its hosts start
+// without a confirmation if that takes long.
 class Confirmations {
  public:
   Confirmations(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
@@ -21,8 +21,6 @@ class Confirmations {
   void request(const std::string& receiver, const release::Description& description);
   [[nodiscard]] runtime::HostVerdict judge(const std::string& receiver,
                                            const release::Description& description) const;
-  // For a new incarnation of the node, which may find the first database down.
-  void succeed(const Confirmations& former);
 
   void step();
   [[nodiscard]] Time next_deadline() const;
@@ -35,6 +33,7 @@ class Confirmations {
 
   [[nodiscard]] bool is_confirmed(const Key& key) const;
   void want(const Key& key, const SubscriptionSpec& spec);
+  [[nodiscard]] Time next_round(const Attempt& attempt) const;
   void on_read(const AttemptPtr& attempt);
   void declare(const AttemptPtr& attempt);
   void take_census(const AttemptPtr& attempt, const Subscription& stored);
@@ -44,7 +43,6 @@ class Confirmations {
   RegistryKeeper& keeper_;
   std::map<Key, AttemptPtr> attempts_;
   std::map<Key, SubscriptionSpec> hosted_;  // as of `seen_changes_`
-  std::set<Key> inherited_;  // these count as confirmed until the registry has been read
   std::uint64_t seen_changes_ = 0;
 };
 

@@ -43,11 +43,8 @@ void LeaseCensus::take(const Parts& parts, Of role, const std::string& type,
   }
   const auto unread = std::make_shared<Status>();
   auto each = [this, unread](const std::string& name, const ReplyView& reply) {
-    if (reply.ok()) return note(reply.payload);
-    const bool lacks_store = reply.error == Errc::config_mismatch;
-    if (lacks_store) return;
-    *unread = {Errc::not_ready, "the member " + name + " has not read the list (" +
-                                    reply.status().message() + "); check that node"};
+    if (reply.ok()) note(reply.payload);
+    if (Status read = outcome_of_sync(name, reply); !read) *unread = std::move(read);
   };
   auto ended = [this, &parts, role, type, unread, done = std::move(done)] {
     const bool needs_leases = role != Of::sources_if_any || parts.has_source(type);
@@ -55,8 +52,8 @@ void LeaseCensus::take(const Parts& parts, Of role, const std::string& type,
     const bool needs_members = !needs_leases || parts.link.databases() != nullptr;
     if (!*unread && (needs_members || !complete_)) return done(*unread);
     if (needs_leases && !complete_)
-      return done(
-          {Errc::not_ready, "no node confirms some leases of " + type + "; check its hosts"});
+      return done({Errc::not_ready, "no node confirms some leases of " + type +
+                                        "; check its hosts and `shardbusctl status`"});
     *this = {};
     done({});
   };

@@ -21,6 +21,13 @@ Result<Registry> decode_registry(const store::StoredEntity& entity) {
 
 }  // namespace
 
+Status outcome_of_sync(const std::string& member, const ReplyView& reply) {
+  const bool lacks_store = reply.error == Errc::config_mismatch;
+  if (reply.ok() || lacks_store) return {};
+  return {Errc::not_ready, "the member " + member + " has not read the list of subscriptions (" +
+                               reply.status().message() + "); check that node, and try again"};
+}
+
 RegistryKeeper::RegistryKeeper(const Parts& parts, TimelineFence& fence)
     : parts_(parts),
       fence_(fence),

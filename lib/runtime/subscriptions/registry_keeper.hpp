@@ -11,6 +11,8 @@ namespace shardbus::subscription {
 inline constexpr std::string_view kSyncMethod = "sync_subscriptions";
 // With this action, the member only says whether its copy of the registry is empty.
 inline constexpr std::string_view kUnusedAction = "unused";
+// Errors: not_ready, unless that member has read the registry or keeps no copy of it.
+Status outcome_of_sync(const std::string& member, const ReplyView& reply);
 
 using Key = std::pair<std::string, std::string>;  // receiver and source
 

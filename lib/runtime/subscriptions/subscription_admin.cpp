@@ -215,7 +215,8 @@ void SubscriptionAdmin::warn_of_missing_sources(const std::vector<Subscription>&
 }
 
 void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
-  auto edit = [this, request](Registry& registry, std::int64_t now_ms) -> Status {
+  if (request.action == "remove" && !request.id) return remove(request, to);
+  auto edit = [request](Registry& registry, std::int64_t now_ms) -> Status {
     Subscription* const one = registry.find_live(request.receiver, request.source);
     const std::string& action = request.action;
     if (one == nullptr) return request.unknown();
@@ -225,20 +226,45 @@ void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
       one->paused = action == "pause";
     } else if (action == "replay" || action == "recheck") {
       action == "replay" ? one->replay(now_ms) : one->begin_sweep();
-    } else if (action != "remove") {
+    } else {
       return {Errc::invalid_argument,
               "`" + action +
                   "` is no action; use pause, resume, replay, recheck, remove, retry or skip"};
-    } else if (keeper_.declared(*one) != nullptr) {
-      return {Errc::invalid_argument, "a running release of " + one->receiver +
-                                          " declares it; deploy one without it first. To stop only "
-                                          "its deliveries, use `pause` instead"};
-    } else {
-      one->removed = true;
     }
     return {};
   };
   keeper_.change(std::move(edit), [this, to](const Status& outcome) { answer(to, outcome); });
+}
+
+// A member welcomes a worker by its own copy of the registry, so no copy may still say "confirmed".
+void SubscriptionAdmin::remove(const Request& request, const ReplyAddress& to) {
+  const auto edit = [this, request](bool removes) {
+    return [this, request, removes](Registry& registry, std::int64_t /*now_ms*/) -> Status {
+      Subscription* const one = registry.find_live(request.receiver, request.source);
+      if (one == nullptr) return request.unknown();
+      if (keeper_.declared(*one) != nullptr || (removes && one->confirmed)) {
+        return {Errc::invalid_argument,
+                "a running release of " + one->receiver +
+                    " declares it; deploy one without it first. To stop only "
+                    "its deliveries, use `pause` instead"};
+      }
+      one->confirmed = false;
+      one->removed = removes;
+      return {};
+    };
+  };
+  const auto unread = std::make_shared<Status>();
+  const auto each = [unread](const std::string& name, const ReplyView& reply) {
+    const bool is_before_0_4 = reply.error == Errc::no_such_method;
+    if (Status read = outcome_of_sync(name, reply); !read && !is_before_0_4) *unread = read;
+  };
+  const auto asked = [this, to, edit, unread] {
+    if (!*unread) return answer(to, *unread);
+    keeper_.change(edit(true), [this, to](const Status& outcome) { answer(to, outcome); });
+  };
+  keeper_.store(edit(false), [this, to, each, asked](const Status& stored) {
+    stored ? parts_.ask_members(kSyncMethod, {}, each, asked) : answer(to, stored);
+  });
 }
 
 void SubscriptionAdmin::unpark(const Request& request, const ReplyAddress& to) {

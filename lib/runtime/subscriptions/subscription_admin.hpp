@@ -32,6 +32,7 @@ class SubscriptionAdmin {
   void list_backlog(const Request& request, const ReplyAddress& to);
   void confirm(const Request& request, const ReplyAddress& to);
   void change(const Request& request, const ReplyAddress& to);
+  void remove(const Request& request, const ReplyAddress& to);
   void unpark(const Request& request, const ReplyAddress& to);
   void answer(const ReplyAddress& to, const Status& outcome);
 

@@ -135,9 +135,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   void stop_receiving() override { receives_ = false; }
 
   void succeed(const Subscriptions& former) override {
-    const auto& before = dynamic_cast<const NodeSubscriptions&>(former);
-    keeper_.succeed(before.keeper_);
-    confirmations_.succeed(before.confirmations_);
+    keeper_.succeed(dynamic_cast<const NodeSubscriptions&>(former).keeper_);
   }
 
   [[nodiscard]] bool is_busy() const override {

@@ -76,7 +76,7 @@ TEST_P(FreshEvents, ANodeIsReadyOnlyOnceItsNewSubscriptionHasBegun) {
   control_.down = true;
   node_->host<Late>().check();
   EXPECT_TRUE(eventually([this] {
-    return node_->wait_ready(0s).text().starts_with("the new subscription of late to sum");
+    return node_->wait_ready(0s).text().starts_with("the subscription of late to sum");
   }));
   control_.down = false;
   node_->wait_ready(60s).check();
