@@ -148,10 +148,14 @@ func (p *peer) awaitSession(ctx context.Context) *Error {
 		return nil
 	}
 	p.closed = true
-	if p.problem == nil || errors.Is(ctx.Err(), context.Canceled) {
+	problem := p.problem
+	if problem == nil {
+		problem = p.rejection
+	}
+	if problem == nil || errors.Is(ctx.Err(), context.Canceled) {
 		return fail(ErrUnreachable, "no handshake with %v", p.config.Addresses).because(ctx.Err())
 	}
-	return fail(p.problem.Code, "%s", p.problem.Text).because(ctx.Err())
+	return fail(problem.Code, "%s", problem.Text).because(ctx.Err())
 }
 
 func random() uint64 {

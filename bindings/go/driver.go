@@ -61,6 +61,7 @@ func (d *driver) run(ctx context.Context, next int) {
 				round, backoff, d.moving = []ending{last}, reconnectPause, last.draining
 				break
 			}
+			d.peer.noteRejections(round)
 			if counts {
 				d.peer.failedAsLastHost(address, len(d.addresses))
 			}

@@ -24,6 +24,7 @@ type peer struct {
 	session         *session    // the latest one that was open
 	sessions        []*session  // all that have not ended, from their HELLO on
 	problem         *Error      // why there is no open one
+	rejection       *Error      // the latest answer of a node, for a start that ends within a round
 	refused         bool        // by every address, permanently
 	mismatch        *Error      // why its defined types are refused, until a node accepts them
 	mismatches      chan *Error // has that error once, for RunUntilSignal
@@ -138,6 +139,16 @@ func (p *peer) sessionEnded(s *session) {
 		p.logf("shardbus: session lost: %v", reason)
 	}
 	p.drain()
+}
+
+func (p *peer) noteRejections(round []ending) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, end := range round {
+		if end.err != nil && end.err.Code != ErrUnreachable {
+			p.rejection = end.err
+		}
+	}
 }
 
 func (p *peer) cannotConnect(problem *Error, refused bool) {

@@ -245,6 +245,22 @@ func TestClosingPassesNodesThatAreDownOrRejectOrDie(t *testing.T) {
 	check(t, client.Flush(patience(t)))
 }
 
+func TestClosingReportsARejectionFromAnUnfinishedRound(t *testing.T) {
+	rejecting, silent := listen(t), listen(t)
+	rejected := later(func() error {
+		rejecting.next(kindHello)
+		rejecting.send(notReady)
+		return nil
+	})
+	// It ends before the silent node is given up, which takes three seconds.
+	ctx, cancel := context.WithTimeout(context.Background(), 2900*time.Millisecond)
+	defer cancel()
+	_, err := shardbus.Connect(ctx,
+		shardbus.Config{Addresses: []string{rejecting.address, silent.address}})
+	<-rejected
+	hasCode(t, err, shardbus.ErrNotReady)
+}
+
 func TestClosingFindsTheKeyOfTheNextNode(t *testing.T) {
 	folder := t.TempDir()
 	newKey := func(file string) string {
