@@ -16,13 +16,14 @@ Late = archive("late", "room", after="now")
 
 
 class Database:
-    """The test sets its clock, and can hold back or refuse the lease of the list."""
+    """The test sets its clock, and can hold back or refuse the lease of a reserved type."""
 
     def __init__(self, postgres, url):
         self.postgres, self.url = postgres, url
         self.sql("""
             BEGIN;
-            CREATE TABLE public.controls AS SELECT 0 AS ahead_ms, false AS held, false AS refused;
+            CREATE TABLE public.controls AS
+              SELECT 0 AS ahead_ms, false AS held, false AS refused, '' AS affected;
             CREATE OR REPLACE FUNCTION shardbus.now_ms() RETURNS bigint LANGUAGE sql AS $$
               SELECT floor(date_part('epoch', clock_timestamp()) * 1000)::bigint + ahead_ms
               FROM public.controls $$;
@@ -30,8 +31,8 @@ class Database:
             CREATE PROCEDURE shardbus.acquire_mapped(
               a bigint, b bigint, c bytea, d bigint, e bigint, asked shardbus.mapped_request[],
               INOUT o_now bigint, INOUT o_epochs bytea) LANGUAGE plpgsql AS $$ BEGIN
-              IF EXISTS (SELECT FROM shardbus.types
-                         WHERE type = asked[1].type AND name = '$subscriptions') THEN
+              IF EXISTS (SELECT FROM shardbus.types, public.controls
+                         WHERE type = asked[1].type AND encode(name, 'escape') = affected) THEN
                 WHILE (SELECT held FROM public.controls) LOOP
                   PERFORM pg_sleep(0.01);
                 END LOOP;
@@ -48,8 +49,8 @@ class Database:
         self.sql(f"UPDATE public.controls SET ahead_ms = ahead_ms + {milliseconds}")
 
     @contextlib.contextmanager
-    def list_is(self, fault):
-        self.sql(f"UPDATE public.controls SET {fault} = true")
+    def list_is(self, fault, of="$subscriptions"):
+        self.sql(f"UPDATE public.controls SET {fault} = true, affected = '{of}'")
         try:
             yield
         finally:
@@ -174,6 +175,15 @@ def test_a_subscriber_that_needs_every_event_starts_during_an_outage(pair, fault
     assert pair.delivered() == ["unwanted", "second"]
 
 
+def test_an_earlier_refusal_does_not_cut_the_next_wait_short(pair):
+    with pair.first.list_is("refused"):
+        pair.expect_refusal(Late, "out of order")
+        pair.first.sql("SELECT pg_sleep(3)")  # the node gives up 2 s after the worker
+        began = time.monotonic()
+        pair.start(archive("late", "room"))
+    assert time.monotonic() - began >= 2
+
+
 def test_a_worker_is_answered_before_it_tries_its_next_address(pair):
     class Distant(Proxy):
         def forwarding(self, connection, inbound, data):
@@ -200,10 +210,21 @@ def test_a_subscription_is_not_removed_behind_the_back_of_a_member(pair):
         assert "the member b has not read" in remove().stderr
     finally:
         pair.other.resume()
+    with pair.first.list_is("refused"):
+        pair.start(late).stop()  # it has still begun
     wait_until(lambda: remove().returncode == 0, "it is removed", TIMEOUT)
     pair.start(late, pair.other)
     post(pair.brief, *range(10))
     assert pair.delivered("brief") == list(map(str, range(10)))
+
+
+def test_a_removal_sees_a_worker_whose_release_is_not_stored_yet(pair):
+    pair.start(Late).stop()
+    await_row(pair.node, "late", state="no_receiver")
+    with pair.first.list_is("refused", of="$releases"):
+        pair.start(archive("late", "room", after="now", on_notice="note"), pair.other)
+        refused = pair.node.ctl("subscriptions", "remove", "late", "room", "--yes")
+    assert refused.returncode != 0 and "declares it" in refused.stderr
 
 
 def test_a_known_subscription_needs_neither_the_store_nor_the_other_members(pair):

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "runtime/catalog/catalog.hpp"
-#include "runtime/shared/host_verdict.hpp"
+#include "runtime/subscriptions/host_verdict.hpp"
 #include "wire/codec.hpp"
 
 namespace shardbus::runtime {

@@ -5,7 +5,7 @@ namespace {
 
 // Then a database or a member counts as silent. Workers try their next address after three seconds.
 constexpr Duration kHostPatience = std::chrono::seconds(2);
-// A worker that comes back from its other addresses must not have to wait again.
+// So that a worker that comes back from its other addresses is told the obstacle.
 constexpr Duration kRemembered = std::chrono::seconds(60);
 
 // What a census is valid for. A failover may lose a declaration, and another may take its place.
@@ -36,7 +36,10 @@ void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
   const Time until = parts_.context.now + kHostPatience;
   AttemptPtr& attempt = attempts_[key];
   if (attempt == nullptr) attempt = std::make_shared<Attempt>(Attempt{key, spec, until});
+  const bool has_lapsed = attempt->wanted_until <= parts_.context.now && !hosted_.contains(key);
+  if (has_lapsed) attempt->patient_until = until;
   attempt->wanted_until = until;
+  attempt->spec = spec;
 }
 
 void Confirmations::request(const std::string& receiver, const release::Description& description) {

@@ -1,7 +1,7 @@
 // Decides when a subscriber's host may be told that it has started.
 #pragma once
 
-#include "runtime/shared/host_verdict.hpp"
+#include "runtime/subscriptions/host_verdict.hpp"
 #include "runtime/subscriptions/lease_census.hpp"
 #include "runtime/subscriptions/registry_keeper.hpp"
 

@@ -21,6 +21,11 @@ Result<Registry> decode_registry(const store::StoredEntity& entity) {
 
 }  // namespace
 
+Status unknown_subscription(const Key& key) {
+  return {Errc::invalid_argument, "`" + key.first + "` has no subscription to `" + key.second +
+                                      "`; `shardbusctl subscriptions` lists them"};
+}
+
 Status outcome_of_sync(const std::string& member, const ReplyView& reply) {
   const bool lacks_store = reply.error == Errc::config_mismatch;
   if (reply.ok() || lacks_store) return {};

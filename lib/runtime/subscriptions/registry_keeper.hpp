@@ -15,6 +15,7 @@ inline constexpr std::string_view kUnusedAction = "unused";
 Status outcome_of_sync(const std::string& member, const ReplyView& reply);
 
 using Key = std::pair<std::string, std::string>;  // receiver and source
+Status unknown_subscription(const Key& key);
 
 // A cluster without subscriptions reads the registry only at a join and after new leases, and never
 // writes it.

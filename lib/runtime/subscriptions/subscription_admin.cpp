@@ -2,6 +2,7 @@
 
 #include "runtime/subscriptions/lag_survey.hpp"
 #include "runtime/subscriptions/lease_census.hpp"
+#include "runtime/subscriptions/removal.hpp"
 #include "wire/fields.hpp"
 
 namespace shardbus::subscription {
@@ -45,10 +46,8 @@ struct SubscriptionAdmin::Request {
                   "give a map with the types `receiver` and `source`, an `action`, and for one "
                   "source its `id` and `revision`");
   }
-  [[nodiscard]] Status unknown() const {
-    return {Errc::invalid_argument, "`" + receiver + "` has no subscription to `" + source +
-                                        "`; `shardbusctl subscriptions` lists them"};
-  }
+  [[nodiscard]] Key key() const { return {receiver, source}; }
+  [[nodiscard]] Status unknown() const { return unknown_subscription(key()); }
 
   std::string receiver, source, action, notice;
   std::optional<std::string> id;
@@ -68,6 +67,10 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
     const bool unused = keeper_.registry().all().empty();
     return answer(to,
                   unused ? Status() : Status(Errc::not_ready, "read the list of subscriptions"));
+  }
+  if (method == kSyncMethod && request->action == kUnhostedAction) {
+    return confirm_unhosted(keeper_, request->key(),
+                            [this, to](const Status& outcome) { answer(to, outcome); });
   }
   if (method == kSyncMethod) return sync(*request, to);
   if (method == "change_subscription") {
@@ -215,7 +218,9 @@ void SubscriptionAdmin::warn_of_missing_sources(const std::vector<Subscription>&
 }
 
 void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
-  if (request.action == "remove" && !request.id) return remove(request, to);
+  const auto done = [this, to](const Status& outcome) { answer(to, outcome); };
+  if (request.action == "remove" && !request.id)
+    return remove_subscription(parts_, keeper_, request.key(), done);
   auto edit = [request](Registry& registry, std::int64_t now_ms) -> Status {
     Subscription* const one = registry.find_live(request.receiver, request.source);
     const std::string& action = request.action;
@@ -233,38 +238,7 @@ void SubscriptionAdmin::change(const Request& request, const ReplyAddress& to) {
     }
     return {};
   };
-  keeper_.change(std::move(edit), [this, to](const Status& outcome) { answer(to, outcome); });
-}
-
-// A member welcomes a worker by its own copy of the registry, so no copy may still say "confirmed".
-void SubscriptionAdmin::remove(const Request& request, const ReplyAddress& to) {
-  const auto edit = [this, request](bool removes) {
-    return [this, request, removes](Registry& registry, std::int64_t /*now_ms*/) -> Status {
-      Subscription* const one = registry.find_live(request.receiver, request.source);
-      if (one == nullptr) return request.unknown();
-      if (keeper_.declared(*one) != nullptr || (removes && one->confirmed)) {
-        return {Errc::invalid_argument,
-                "a running release of " + one->receiver +
-                    " declares it; deploy one without it first. To stop only "
-                    "its deliveries, use `pause` instead"};
-      }
-      one->confirmed = false;
-      one->removed = removes;
-      return {};
-    };
-  };
-  const auto unread = std::make_shared<Status>();
-  const auto each = [unread](const std::string& name, const ReplyView& reply) {
-    const bool is_before_0_4 = reply.error == Errc::no_such_method;
-    if (Status read = outcome_of_sync(name, reply); !read && !is_before_0_4) *unread = read;
-  };
-  const auto asked = [this, to, edit, unread] {
-    if (!*unread) return answer(to, *unread);
-    keeper_.change(edit(true), [this, to](const Status& outcome) { answer(to, outcome); });
-  };
-  keeper_.store(edit(false), [this, to, each, asked](const Status& stored) {
-    stored ? parts_.ask_members(kSyncMethod, {}, each, asked) : answer(to, stored);
-  });
+  keeper_.change(std::move(edit), done);
 }
 
 void SubscriptionAdmin::unpark(const Request& request, const ReplyAddress& to) {

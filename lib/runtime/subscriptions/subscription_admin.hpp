@@ -32,7 +32,6 @@ class SubscriptionAdmin {
   void list_backlog(const Request& request, const ReplyAddress& to);
   void confirm(const Request& request, const ReplyAddress& to);
   void change(const Request& request, const ReplyAddress& to);
-  void remove(const Request& request, const ReplyAddress& to);
   void unpark(const Request& request, const ReplyAddress& to);
   void answer(const ReplyAddress& to, const Status& outcome);
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "runtime/durable/durable_runtime.hpp"
-#include "runtime/shared/host_verdict.hpp"
+#include "runtime/subscriptions/host_verdict.hpp"
 
 namespace shardbus::runtime {
 
