@@ -1,4 +1,6 @@
 import pytest
+from cluster import PATIENT, Cluster
+from pairs import Pair
 from postgres import Postgres
 
 
@@ -13,3 +15,12 @@ def fixture_store(request, tmp_path_factory):
     if request.param == "sqlite":
         return f"sqlite:{tmp_path_factory.mktemp('events')}/db"
     return request.getfixturevalue("postgres").new_database()
+
+
+@pytest.fixture(name="pair")
+def fixture_pair(postgres, monkeypatch):
+    monkeypatch.setenv("PGPASSWORD", postgres.password)
+    url = postgres.new_database()
+    times = ("--lease-time", "600s", "--store-timeout", "600s")
+    with Cluster(*PATIENT, "--store", url, *times) as cluster:
+        yield Pair(cluster, postgres, url)

@@ -5,8 +5,6 @@
 namespace shardbus::runtime {
 namespace {
 
-constexpr const char* kReleasesType = "$releases";
-
 std::vector<store::EntityKey> keys_of_histories(const std::vector<std::string>& types) {
   std::vector<store::EntityKey> keys;
   keys.reserve(types.size());
@@ -55,8 +53,8 @@ void ReleaseStore::write(Histories histories, std::function<void(Status)> done) 
   documents_.write(std::move(make), std::move(done));
 }
 
-ReleaseStore::Histories ReleaseStore::read_all(Store& store) {
-  std::vector<std::string> types = store.describe().types;
+ReleaseStore::Histories ReleaseStore::read_all(Store& store, std::vector<std::string> types) {
+  std::ranges::copy(store.describe().types, std::back_inserter(types));
   std::erase_if(types, [](const std::string& type) { return type.starts_with('$'); });
   Histories histories;
   while (!types.empty()) {

@@ -9,6 +9,8 @@
 
 namespace shardbus::runtime {
 
+inline constexpr const char* kReleasesType = "$releases";
+
 // Its calls behave as those of DocumentStore.
 class ReleaseStore {
  public:
@@ -24,8 +26,9 @@ class ReleaseStore {
   // another node is writing or has written.
   void write(Histories histories, std::function<void(Status)> done);
 
-  // Those of the types that have stored entities, as far as they can be read. It blocks.
-  static Histories read_all(Store& store);
+  // Those of the types that have stored entities and of `types`, as far as they can be read. It
+  // blocks.
+  static Histories read_all(Store& store, std::vector<std::string> types = {});
 
  private:
   DocumentStore documents_;

@@ -13,6 +13,7 @@
 #include "core/placement/planners.hpp"
 #include "runtime/node/database_pilot.hpp"
 #include "runtime/shared/user_code.hpp"
+#include "runtime/subscriptions/damaged_start.hpp"
 #include "shardbus/node.hpp"
 #include "shardbus/store.hpp"
 #include "shardbus/version.hpp"
@@ -150,7 +151,8 @@ Status NodeCore::open_stores() {
   }
   if (remembered_ == nullptr && store_ != nullptr) remembered_ = store_->remember_store();
   options_.store.custom = borrowed(store_);
-  if (store_ != nullptr) stored_releases_ = ReleaseStore::read_all(*store_);
+  if (store_ != nullptr)
+    stored_releases_ = ReleaseStore::read_all(*store_, subscription::possible_subscribers(*store_));
   options_.remember.custom = borrowed(remembered_);
   return remembered_ == nullptr ? Status() : store_calls_.prepare();
 }

@@ -49,13 +49,15 @@ void Confirmations::request(const std::string& receiver, const release::Descript
   }
 }
 
-// A damaged registry must not stop the host's other types. That is logged as an error.
+// A damaged registry must not stop the hosts of earlier subscriptions, whose sources still mark.
 runtime::HostVerdict Confirmations::judge(const std::string& receiver,
                                           const release::Description& description) const {
   runtime::HostVerdict verdict;
   for (const auto& [source, spec] : description.subscriptions) {
     const Key key{receiver, source};
-    if (is_confirmed(key) || keeper_.is_damaged()) continue;
+    const bool is_known = keeper_.unlisted().has(receiver, source) ||
+                          keeper_.registry().find(receiver, source) != nullptr;
+    if (is_confirmed(key) || (keeper_.is_damaged() && is_known)) continue;
     const auto found = attempts_.find(key);
     const Attempt* const attempt = found == attempts_.end() ? nullptr : found->second.get();
     const bool waits = attempt != nullptr && parts_.context.now < attempt->patient_until;

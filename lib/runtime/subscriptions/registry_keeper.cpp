@@ -5,10 +5,11 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr const char* kRegistryId = "all";
 constexpr std::size_t kWaitingMax = 1024;
 // Members are told of each change, so this only covers a lost message.
 constexpr Duration kRegistryPoll = std::chrono::seconds(2);
+
+}  // namespace
 
 Result<Registry> decode_registry(const store::StoredEntity& entity) {
   if (!entity.fault) return entity.fault;
@@ -19,8 +20,6 @@ Result<Registry> decode_registry(const store::StoredEntity& entity) {
                                             "; upgrade this node");
 }
 
-}  // namespace
-
 Status unknown_subscription(const Key& key) {
   return {Errc::invalid_argument, "`" + key.first + "` has no subscription to `" + key.second +
                                       "`; `shardbusctl subscriptions` lists them"};
@@ -30,13 +29,14 @@ Status outcome_of_sync(const std::string& member, const ReplyView& reply) {
   const bool lacks_store = reply.error == Errc::config_mismatch;
   if (reply.ok() || lacks_store) return {};
   return {Errc::not_ready, "the member " + member + " has not read the list of subscriptions (" +
-                               reply.status().message() + "); check that node, and try again"};
+                               reply.status().message() +
+                               "); check that node and the databases, and try again"};
 }
 
 RegistryKeeper::RegistryKeeper(const Parts& parts, TimelineFence& fence)
     : parts_(parts),
       fence_(fence),
-      store_(parts.context, parts.link.completions(), "$subscriptions") {}
+      store_(parts.context, parts.link.completions(), kRegistryType) {}
 
 const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscription) const {
   const auto found = declared_.find({subscription.receiver, subscription.source});
@@ -138,6 +138,7 @@ void RegistryKeeper::step() {
 
 void RegistryKeeper::review_releases() {
   seen_releases_ = parts_.catalog.release_changes();
+  if (is_damaged_) presume_declared();
   std::map<Key, Declared> found;
   for (const auto& [type, releases] : parts_.catalog.releases()) {
     for (const release::Release& one : releases.history().releases()) {
@@ -162,6 +163,17 @@ void RegistryKeeper::review_releases() {
   }
 }
 
+// A subscriber may have no host just now, so all its releases count.
+void RegistryKeeper::presume_declared() {
+  for (const auto& [type, releases] : parts_.catalog.releases()) {
+    for (const release::Release& one : releases.history().releases()) {
+      for (const auto& [source, spec] : one.description->subscriptions) {
+        if (registry_.find(type, source) == nullptr) unlisted_.presume(type, source);
+      }
+    }
+  }
+}
+
 void RegistryKeeper::review_servers() {
   servers_ = parts_.servers();
   for (const DatabaseServer& one : servers_) fence_.raise(one.database, one.timeline);
@@ -172,6 +184,7 @@ void RegistryKeeper::review_servers() {
 // A member before 0.4.0 writes events without marks. No sweep ends while there is one.
 Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
   Registry next = registry_;
+  unlisted_.declare_lost(next);
   for (const auto& [key, one] : declared_) {
     if (!one.here) continue;
     const Status added = next.declare(key.first, key.second, one.spec,
@@ -209,6 +222,7 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
   Result<Registry> read = loaded ? decode_registry(loaded->at(0)) : loaded.error();
   if (read) {
     reads_.succeeded = reads_.begun;
+    is_damaged_ = false;
     revision_ = loaded->at(0).revision;
     // Even if this node knew the list, the shard's previous owner may not have.
     owes_sweeps_ |= std::exchange(served_unread_, false) && !read->all().empty();
@@ -219,7 +233,10 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
   }
   reads_.failed = reads_.begun;
   reads_.demanded = reads_.begun + 1;
-  if (loaded && failure_.code() != read.error().code())
+  const Errc code = read.error().code();
+  is_damaged_ = is_damaged_ || code == Errc::store_corrupt || code == Errc::version_mismatch;
+  if (is_damaged_) presume_declared();
+  if (loaded && failure_.code() != code)
     parts_.context.listener->log(LogLevel::error, "subscription.stalled",
                                  "error=" + read.error().message());
   confirm_unused();
@@ -228,6 +245,7 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
 
 void RegistryKeeper::adopt(Registry registry) {
   if (registry != registry_) ++changes_;
+  unlisted_.on_read(registry_, registry);
   registry_ = std::move(registry);
   review_servers();
   const bool is_used =

@@ -2,10 +2,16 @@
 #pragma once
 
 #include "core/subscription/timeline_fence.hpp"
+#include "core/subscription/unlisted.hpp"
 #include "runtime/durable/document_store.hpp"
 #include "runtime/subscriptions/parts.hpp"
 
 namespace shardbus::subscription {
+
+inline constexpr const char* kRegistryType = "$subscriptions";
+inline constexpr const char* kRegistryId = "all";
+// Errors: store_corrupt, version_mismatch.
+Result<Registry> decode_registry(const store::StoredEntity& entity);
 
 // The method of `$node` that has a member read the registry; see Sweep.
 inline constexpr std::string_view kSyncMethod = "sync_subscriptions";
@@ -31,10 +37,9 @@ class RegistryKeeper {
   // Counts the changes of the registry and of the declarations.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
   [[nodiscard]] bool has_read() const { return reads_.succeeded > 0; }
-  // Whether the last read has failed in a way that needs an operator.
-  [[nodiscard]] bool is_damaged() const {
-    return failure_.code() == Errc::store_corrupt || failure_.code() == Errc::version_mismatch;
-  }
+  [[nodiscard]] const Unlisted& unlisted() const { return unlisted_; }
+  // Whether the stored one cannot be read until an operator repairs it.
+  [[nodiscard]] bool is_damaged() const { return is_damaged_; }
   // Whether this node has something to store in the registry, which may call for a sweep.
   [[nodiscard]] bool has_news() const { return has_news_; }
   // That of the registry's database, as of this node's last attempt to write.
@@ -82,6 +87,7 @@ class RegistryKeeper {
   }
   void queue(Change change);
   void review_releases();
+  void presume_declared();
   void review_servers();
   [[nodiscard]] Registry with_own_news(Time sent, std::int64_t now_ms) const;
   void confirm_unused();
@@ -95,6 +101,7 @@ class RegistryKeeper {
   TimelineFence& fence_;
   runtime::DocumentStore store_;
   Registry registry_;
+  Unlisted unlisted_;
   std::uint64_t revision_ = 0, changes_ = 0;
   std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read
   std::map<Key, Declared> declared_;
@@ -109,7 +116,7 @@ class RegistryKeeper {
   std::vector<Change> edits_;
   bool has_news_ = false;       // see with_own_news
   bool served_unread_ = false;  // a shard has done without a read
-  bool owes_sweeps_ = false;
+  bool owes_sweeps_ = false, is_damaged_ = false;
   bool was_unused_ = false;  // as far as the former incarnation knew
   enum class Unused : std::uint8_t { unconfirmed, asked, confirmed } unused_{};  // by the members
   Status failure_;                                                               // of the last call

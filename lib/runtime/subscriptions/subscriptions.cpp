@@ -49,8 +49,10 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   }
 
   void before_change(Record& record) override {
-    for (const Subscription& one : keeper_.registry().all()) {
-      if (!one.removed && one.source == record.shard.type()) marks_.ensure(record, one);
+    for (const auto* const list : {&keeper_.registry().all(), &keeper_.unlisted().all()}) {
+      for (const Subscription& one : *list) {
+        if (!one.removed && one.source == record.shard.type()) marks_.ensure(record, one);
+      }
     }
   }
   [[nodiscard]] bool sends(const std::string& source) const override {

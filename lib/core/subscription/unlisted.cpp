@@ -1,0 +1,40 @@
+#include "core/subscription/unlisted.hpp"
+
+namespace shardbus::subscription {
+
+void Unlisted::on_read(const Registry& before, const Registry& after) {
+  all_.resize(lost_);
+  all_.insert(all_.end(), before.all().begin(), before.all().end());
+  std::erase_if(all_, [&after](const Subscription& one) {
+    return one.removed || after.find(one.receiver, one.source) != nullptr;
+  });
+  for (Subscription& one : all_) one.sweep_from.emplace();
+  lost_ = all_.size();
+}
+
+void Unlisted::presume(const std::string& receiver, const std::string& source) {
+  if (has(receiver, source)) return;
+  all_.push_back({Registry::kSubscriptionsMax, receiver, source});
+  all_.back().sweep_from.emplace();
+}
+
+void Unlisted::declare_lost(Registry& registry) const {
+  for (std::size_t i = 0; i < lost_; ++i) {
+    const Subscription& one = all_[i];
+    if (registry.find(one.receiver, one.source) != nullptr ||
+        !registry.declare(one.receiver, one.source, one.spec, 0))
+      continue;
+    Subscription& added = *registry.find_live(one.receiver, one.source);
+    added.since_ms = one.since_ms;
+    added.generation = one.generation;
+    added.paused = one.paused;
+  }
+}
+
+bool Unlisted::has(std::string_view receiver, std::string_view source) const {
+  return std::ranges::any_of(all_, [&](const Subscription& one) {
+    return one.receiver == receiver && one.source == source;
+  });
+}
+
+}  // namespace shardbus::subscription
