@@ -3,11 +3,20 @@
 import pytest
 import shardbus
 from archives import archive, kept, operate
-from rooms import post, serving
+from rooms import TIMEOUT, post, revisions, serving
 from waiting import wait_until
 
 OF_THE_LIST = "type = (SELECT type FROM shardbus.types WHERE name = '$subscriptions')"
 TEXTS = list(map(str, range(10)))
+DAMAGE = f"UPDATE shardbus.entities SET state = '\\xc1'::bytea || state WHERE {OF_THE_LIST}"
+REPAIR = f"UPDATE shardbus.entities SET state = substr(state, 2) WHERE {OF_THE_LIST}"
+
+
+def add_and_remove(node, subscriber):
+    with shardbus.Worker(node.address, [subscriber]):
+        operate(node, "wait", "late", "brief")
+    remove = ("subscriptions", "remove", "late", "brief", "--yes")
+    wait_until(lambda: node.ctl(*remove).returncode == 0, "it is removed", TIMEOUT)
 
 
 @pytest.mark.parametrize("after", ["oldest", "now"])
@@ -33,20 +42,33 @@ def test_what_is_written_while_the_list_is_damaged_is_delivered_after_its_repair
     late, url = archive("late", "brief", after=after), postgres.new_database()
     with serving(url) as node, shardbus.Worker(node.address, [late]):
         operate(node, "wait", "late", "brief")
-    postgres.sql(f"UPDATE shardbus.entities SET state = '\\xc1'::bytea || state WHERE {OF_THE_LIST}",
-                 url)
+    postgres.sql(DAMAGE, url)
     with serving(url) as node:
         post(node.client.entity("brief", "a"), *TEXTS)
         with shardbus.Worker(node.address, [late]):
             post(node.client.entity("brief", "b"), *TEXTS)
-    postgres.sql(f"UPDATE shardbus.entities SET state = substr(state, 2) WHERE {OF_THE_LIST}", url)
+    postgres.sql(REPAIR, url)
     with serving(url) as node, shardbus.Worker(node.address, [late]):
         operate(node, "wait", "late", "brief")
         assert [kept(node, "late", entity) for entity in "ab"] == [TEXTS, TEXTS]
 
 
-def test_a_new_subscription_is_refused_while_the_list_is_damaged(pair):
-    pair.start(archive("copy", "room"))
-    operate(pair.node, "wait", "copy", "room")
-    pair.first.sql(f"UPDATE shardbus.entities SET state = '\\xc1' WHERE {OF_THE_LIST}")
-    pair.expect_refusal(archive("late", "brief", after="now"), "restore it from a backup")
+def test_what_was_spared_for_a_removed_subscription_is_trimmed_after_the_repair(postgres):
+    url = postgres.new_database()
+    with serving(url) as node:
+        add_and_remove(node, archive("late", "brief"))
+    postgres.sql(DAMAGE, url)
+    with serving(url) as node:
+        post(node.client.entity("brief", "a"), *TEXTS)
+        assert len(revisions(node.client.entity("brief", "a"))) == len(TEXTS)
+    postgres.sql(REPAIR, url)
+    with serving(url):  # reading the source would load it, and that ends its mark too
+        wait_until(lambda: len(postgres.sql("SELECT revision FROM shardbus.events", url)) <= 1,
+                   "they are trimmed", TIMEOUT)
+
+
+@pytest.mark.parametrize("name", ["new", "late"])
+def test_a_new_or_removed_subscription_is_refused_while_the_list_is_damaged(pair, name):
+    add_and_remove(pair.node, archive("late", "brief"))
+    pair.first.sql(DAMAGE)
+    pair.expect_refusal(archive(name, "brief", after="now"), "restore it from a backup")

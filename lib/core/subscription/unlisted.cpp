@@ -14,7 +14,7 @@ void Unlisted::on_read(const Registry& before, const Registry& after) {
 
 void Unlisted::presume(const std::string& receiver, const std::string& source) {
   if (has(receiver, source)) return;
-  all_.push_back({Registry::kSubscriptionsMax, receiver, source});
+  all_.push_back({kPresumedNumber, receiver, source});
   all_.back().sweep_from.emplace();
 }
 

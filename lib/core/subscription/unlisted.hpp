@@ -6,9 +6,11 @@
 namespace shardbus::subscription {
 
 // Sources have to mark their events for these too, or trimming would remove them unnoticed. Such a
-// mark may have a wrong number, which the sweep after the repair corrects.
+// mark may have a wrong number, which its subscription corrects when it finds it.
 class Unlisted {
  public:
+  static constexpr std::uint32_t kPresumedNumber = Registry::kSubscriptionsMax;
+
   // A removal leaves an entry, so one that has vanished was lost by a failover or a restore. This
   // also ends what `presume` has added.
   void on_read(const Registry& before, const Registry& after);

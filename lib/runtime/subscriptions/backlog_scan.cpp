@@ -1,5 +1,7 @@
 #include "runtime/subscriptions/backlog_scan.hpp"
 
+#include "core/subscription/unlisted.hpp"
+
 namespace shardbus::subscription {
 namespace {
 
@@ -20,14 +22,14 @@ void BacklogScan::step() {
   if (next_deadline() > now) return;
   if (!query_) {
     const Subscription& subscription = flow_.subscription();
+    may_have_presumed_ |= grants_ != parts_.leases.grants();
     grants_ = parts_.leases.grants();
     next_ = subscription.removed ? kNever : now + kScanPeriod;
     spent_ = {};
     if (std::ranges::count(parts_.source_shards(subscription.source), database_,
                            &DurableShard::database) == 0)
       return;
-    query_ = Mark::query(subscription.source, subscription.number);
-    query_->with_revisions = false;
+    begin(subscription.number);
   }
   reading_ = true;
   auto done = [this, alive = weak_from_this(), now](const Result<std::vector<BacklogRow>>& rows) {
@@ -41,19 +43,28 @@ void BacklogScan::step() {
       .read_backlog(*query_, parts_.link.completions()->into_pass(std::move(done)));
 }
 
+void BacklogScan::begin(std::uint32_t number) {
+  query_ = Mark::query(flow_.subscription().source, number);
+  query_->with_revisions = false;
+}
+
 void BacklogScan::on_page(const std::vector<BacklogRow>& rows) {
   const runtime::TypeInfo& type = *parts_.catalog.find(query_->type);
   for (const BacklogRow& row : rows) {
     const std::optional<ShardId> number = type.find_shard(row.id);
     DurableShard* const shard = number ? parts_.served(type, *number) : nullptr;
     if (shard == nullptr) continue;
-    next_ = std::min(next_, parts_.context.now + kScanPeriod);
     const std::optional<Mark> mark = Mark::decode(row.due_ms, row.payload);
+    if (lists_presumed_ && (!mark || mark->receiver != flow_.subscription().receiver)) continue;
+    may_have_presumed_ |= lists_presumed_;
+    next_ = std::min(next_, parts_.context.now + kScanPeriod);
     if (mark && !flow_.wants(*mark)) continue;
     Record& record = runtime::DurableTable::record(*shard, row.id);
     record.loaded ? flow_.wake(record, false) : parts_.loader.load(record);
   }
   if (query_->continue_after(rows)) return;
+  lists_presumed_ = !lists_presumed_ && std::exchange(may_have_presumed_, false);
+  if (lists_presumed_) return begin(Unlisted::kPresumedNumber);
   query_.reset();
   // Many parked sources must not keep the database busy.
   if (parts_.context.config.test == nullptr) not_before_ = parts_.context.now + 4 * spent_;

@@ -6,7 +6,8 @@
 namespace shardbus::subscription {
 
 // It starts after each new lease and every few seconds, and goes on only as the flow has room. It
-// loads no source of another node, and few parked ones before their retry.
+// loads no source of another node, and few parked ones before their retry. After a new lease, it
+// also looks among the marks that were written while the registry was damaged.
 class BacklogScan : public std::enable_shared_from_this<BacklogScan> {
  public:
   // The flow must outlive it.
@@ -19,6 +20,7 @@ class BacklogScan : public std::enable_shared_from_this<BacklogScan> {
   [[nodiscard]] bool is_busy() const { return query_ || next_deadline() <= parts_.context.now; }
 
  private:
+  void begin(std::uint32_t number);
   void on_page(const std::vector<BacklogRow>& rows);
 
   const Parts& parts_;
@@ -26,6 +28,7 @@ class BacklogScan : public std::enable_shared_from_this<BacklogScan> {
   const std::uint32_t database_;
   std::optional<BacklogQuery> query_;  // for the next page
   bool reading_ = false;
+  bool lists_presumed_ = false, may_have_presumed_ = true;
   std::uint64_t grants_ = 0;
   Duration spent_{};  // on the reads of this scan
   Time next_{}, not_before_{};

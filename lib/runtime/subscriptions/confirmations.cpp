@@ -55,8 +55,9 @@ runtime::HostVerdict Confirmations::judge(const std::string& receiver,
   runtime::HostVerdict verdict;
   for (const auto& [source, spec] : description.subscriptions) {
     const Key key{receiver, source};
-    const bool is_known = keeper_.unlisted().has(receiver, source) ||
-                          keeper_.registry().find(receiver, source) != nullptr;
+    const Subscription* const stored = keeper_.registry().find(receiver, source);
+    const bool is_known =
+        stored != nullptr ? !stored->removed : keeper_.unlisted().has(receiver, source);
     if (is_confirmed(key) || (keeper_.is_damaged() && is_known)) continue;
     const auto found = attempts_.find(key);
     const Attempt* const attempt = found == attempts_.end() ? nullptr : found->second.get();

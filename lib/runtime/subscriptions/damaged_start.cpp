@@ -25,7 +25,9 @@ std::vector<std::string> possible_subscribers(Store& store) {
   const auto loaded = await_rows<store::StoredEntity>([&store](auto done) {
     store.load({{kRegistryType, kRegistryId}}, std::move(done));
   });
-  if (!loaded || decode_registry(loaded->at(0))) return {};
+  const bool is_damaged =
+      loaded ? !decode_registry(loaded->at(0)) : loaded.error().code() == Errc::store_corrupt;
+  if (!is_damaged) return {};
   std::vector<std::string> types;
   for (BacklogQuery query{.type = runtime::kReleasesType, .every_entity = true};;) {
     const auto page =

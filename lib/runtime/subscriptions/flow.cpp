@@ -196,6 +196,8 @@ void Flow::read(std::uint32_t database) {
     } else if (record.shard.database != database) {
       queue(lane);
     } else {
+      if (std::exchange(mark_of(*lane).number, subscription_.number) != subscription_.number)
+        save(*lane);  // see Unlisted
       Progress& progress = lane->progress;
       if (std::exchange(lane->epoch, record.shard.epoch) != record.shard.epoch)
         progress.forget_reads();

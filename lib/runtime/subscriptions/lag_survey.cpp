@@ -8,8 +8,9 @@ namespace {
 struct Lag {
   static constexpr std::size_t kFailuresMax = 20, kSourcesMax = 100'000;
 
-  void add(const BacklogRow& row, bool lists_failures) {
+  void add(const BacklogRow& row, const std::string& receiver, bool lists_failures) {
     const std::optional<Mark> mark = Mark::decode(row.due_ms, row.payload);
+    if (mark && mark->receiver != receiver) return;  // its number is from before a restore
     ++sources;
     if (!mark) return;
     events += row.revision - std::min(row.revision, mark->acknowledged);
@@ -74,7 +75,8 @@ void continue_survey(const std::shared_ptr<Survey>& survey, std::optional<Backlo
   if (!query) query = Mark::query(survey->left.back().source, survey->left.back().number);
   auto read = [survey, next = *query](const Result<std::vector<BacklogRow>>& rows) mutable {
     if (!rows) return survey->done(rows.error());
-    for (const BacklogRow& row : *rows) survey->lag.add(row, survey->lists_failures);
+    for (const BacklogRow& row : *rows)
+      survey->lag.add(row, survey->left.back().receiver, survey->lists_failures);
     const bool more = next.continue_after(*rows);
     if (more && survey->lag.sources < Lag::kSourcesMax) return continue_survey(survey, next);
     write_lag(*survey, more);
@@ -108,24 +110,30 @@ void survey_lag(const Parts& parts, const RegistryKeeper& keeper, std::vector<Su
   continue_survey(survey, std::nullopt);
 }
 
-void read_backlog_page(const Parts& parts, const BacklogQuery& query,
+void read_backlog_page(const Parts& parts, const BacklogQuery& query, const std::string& receiver,
                        std::function<void(const Result<std::string>&)> done) {
-  auto read = [next = query,
+  auto read = [next = query, receiver,
                done = std::move(done)](const Result<std::vector<BacklogRow>>& rows) mutable {
     if (!rows) return done(rows.error());
+    const bool more = next.continue_after(*rows);
+    std::vector<BacklogRow> own = *rows;
+    std::erase_if(own, [&receiver](const BacklogRow& row) {
+      const std::optional<Mark> mark = Mark::decode(row.due_ms, row.payload);
+      return mark && mark->receiver != receiver;
+    });
     std::string page;
     wire::Writer out(page);
     out.map(2);
     out.str("sources");
-    out.array(rows->size());
-    for (const BacklogRow& row : *rows) {
+    out.array(own.size());
+    for (const BacklogRow& row : own) {
       out.array(3);
       out.bin(row.id);
       out.uint(row.revision);
       out.uint(Mark::decode(row.due_ms, row.payload).value_or(Mark()).acknowledged);
     }
     out.str("next");
-    if (next.continue_after(*rows)) {
+    if (more) {
       out.array(2);
       out.uint(static_cast<std::uint64_t>(next.from_due));
       out.bin(next.from_id);

@@ -15,7 +15,7 @@ void survey_lag(const Parts& parts, const RegistryKeeper& keeper, std::vector<Su
                 bool lists_failures, std::function<void(const Result<std::string>&)> done);
 
 // `done` gets one page of the answer to `backlog`, or the store's error.
-void read_backlog_page(const Parts& parts, const BacklogQuery& query,
+void read_backlog_page(const Parts& parts, const BacklogQuery& query, const std::string& receiver,
                        std::function<void(const Result<std::string>&)> done);
 
 }  // namespace shardbus::subscription

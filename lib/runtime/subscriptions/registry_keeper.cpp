@@ -74,6 +74,8 @@ void RegistryKeeper::succeed(const RegistryKeeper& former) {
   was_unused_ =
       former.registry_.all().empty() && (former.has_read_as_member() || former.was_unused_);
   served_unread_ = former.served_unread_ || former.owes_sweeps_;
+  unlisted_ = former.unlisted_;
+  unlisted_.on_read(former.registry_, registry_);  // the first read shows which are really lost
 }
 
 // The first subscription may have begun, and ended its sweep, while this node was no member.

@@ -149,7 +149,7 @@ void SubscriptionAdmin::list_backlog(const Request& request, const ReplyAddress&
   query.from_due = std::clamp(request.from_due, query.from_due, query.to_due);
   query.from_id = request.from_id;
   ++open_pages_;
-  read_backlog_page(parts_, query, [this, to](const Result<std::string>& page) {
+  read_backlog_page(parts_, query, one->receiver, [this, to](const Result<std::string>& page) {
     --open_pages_;
     page ? parts_.entities.calls.answer(to, {Errc::ok, {}, *page}) : answer(to, page.error());
   });
