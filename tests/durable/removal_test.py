@@ -115,7 +115,7 @@ def test_a_target_that_was_wiped_during_a_move_can_be_replaced(start, several, r
     if rolled_back:
         several.store("move", "counter", "--rollback")
     several.store("remove", "second", "--lost")
-    sql(several.second, "DROP SCHEMA shardbus CASCADE")
+    several.second.server.drop_schema(several.second.url)
     several.add()
     several.store("move", "counter", *HALF)
     assert set(ask_all(node, names, "add", ONE).values()) == {2}

@@ -40,7 +40,8 @@ class Database:
                          f"WHERE name = '{type_name}' {rest}")
 
     def clear(self):
-        self._sql("DROP SCHEMA IF EXISTS shardbus, public CASCADE; CREATE SCHEMA public")
+        self.server.drop_schema(self.url)
+        self._sql("DROP SCHEMA IF EXISTS public CASCADE; CREATE SCHEMA public")
 
     def count(self, table):
         """Leaves out the rows in which the nodes keep their list of releases."""

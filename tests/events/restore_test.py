@@ -45,7 +45,7 @@ class Split:
         ctl_json("store", "backup", self.file, "--store", self.urls["first"])
 
     def restore(self, name):
-        self.postgres.sql("DROP SCHEMA shardbus CASCADE", self.urls[name])
+        self.postgres.drop_schema(self.urls[name])
         ctl_json("--timeout", f"{TIMEOUT}s", "store", "restore", self.file,
                  "--store", self.urls["first"], "--database", name)
 
@@ -350,7 +350,7 @@ def test_a_dump_that_is_loaded_while_no_node_runs_is_noticed(split, restored, lo
     await_kept(node, "copy", "a", [1])
     await_row(node, "copy", state="running", sources=0)
     assert node.stop() == 0
-    split.postgres.sql("DROP SCHEMA shardbus CASCADE", url)
+    split.postgres.drop_schema(url)
     subprocess.run([program("psql"), "-qv", "ON_ERROR_STOP=1", url], input=dump, text=True,
                    capture_output=True, check=True)
     node.start()

@@ -135,7 +135,7 @@ def test_the_manuals_subscriber_notices_lost_commits_before_a_heartbeat(cluster,
             if text == "kept":
                 ctl_json("store", "backup", backup, "--store", url)
         assert node.stop() == 0
-        postgres.sql("DROP SCHEMA shardbus CASCADE", url)
+        postgres.drop_schema(url)
         ctl_json("store", "restore", backup, "--store", url)
         node.start()
         assert [node.ask("topic", "news", "publish", text) for text in ("new", "next")] == [2, 3]

@@ -189,6 +189,21 @@ class Postgres:
             raise RuntimeError(done.stderr.strip())
         return [row or [""] for row in csv.reader(io.StringIO(done.stdout))]
 
+    def drop_schema(self, url: str) -> None:
+        """Removes all of shardbus from a database, even while nodes use it.
+
+        The drop locks one table after another, so it can deadlock with a node's commit. The server
+        then aborts either of them.
+        """
+        self.sql(
+            """DO $$ BEGIN LOOP BEGIN
+                 DROP SCHEMA IF EXISTS shardbus CASCADE;
+                 RETURN;
+               EXCEPTION WHEN deadlock_detected THEN
+               END; END LOOP; END $$""",
+            url,
+        )
+
     @contextlib.contextmanager
     def transaction(self, text: str, url: str | None = None) -> Iterator[None]:
         """Runs the statements, and holds their locks and snapshot until the block ends."""
