@@ -19,6 +19,16 @@ class Revisions:
         return self.state
 
 
+def subscriber(after):
+    @shardbus.define("recent", shards=2)
+    class Recent(Revisions):
+        @shardbus.subscribes("counter", after=after)
+        def record(self, item):
+            self.state.append(item.revision)
+
+    return Recent
+
+
 def add(node, ids):
     for entity in ids:
         node.ask("counter", entity, "add", {"amount": 1})
@@ -52,22 +62,16 @@ def test_the_next_upgrade_delivers_what_was_written_in_between(new_database, rol
 
 
 def test_a_new_subscription_from_now_waits_for_the_end_of_an_upgrade(new_database):
-    @shardbus.define("recent", shards=2)
-    class Recent(Revisions):
-        @shardbus.subscribes("counter", after="now")
-        def record(self, item):
-            self.state.append(item.revision)
-
     with Mixed("--store", new_database(), "--builtin-persistence", "events") as cluster:
         old, new = cluster.add("old"), cluster.add("new")
         cluster.wait_settled()
         with pytest.raises(shardbus.NotReady, match="finish the upgrade first"):
-            cluster.worker(new, [Recent])
+            cluster.worker(new, [subscriber("now")])
         cluster.worker(new, [Revisions])
         add(old, "a")
         assert old.stop() == 0
         cluster.wait_settled()
-        cluster.worker(new, [Recent])
+        cluster.worker(new, [subscriber("now")])
         add(new, "a")
         for name, revisions in (("revisions", [1, 2]), ("recent", [2])):
             new.ctl_json("subscriptions", "wait", name, "counter")
@@ -89,3 +93,39 @@ def test_events_that_were_trimmed_in_between_are_no_silent_gap(new_database):
         wait_until(lambda: (row := node.admin("subscriptions")[0])["parked"] == row["sources"])
         assert node.client.entity("revisions", "a").ask("get") == [1]
         assert "history_expired" in node.ctl("subscriptions").stdout
+
+
+@pytest.mark.parametrize("after", ["now", "oldest"])
+def test_events_that_were_trimmed_before_a_first_delivery_are_no_silent_gap(new_database, after):
+    """`waiting` has a mark when 0.3.0 takes over, `idle` has none, and `born` does not exist."""
+
+    def parked():
+        (row,) = node.ctl_json("subscriptions")["subscriptions"]
+        is_over = row["state"] == "running" and row["parked"] == row["sources"]
+        return is_over and [{one["id"]: one["revision"] for one in row["failures"]
+                             if one["notice"] == "expired"}]
+
+    with Mixed("--store", new_database(), "--builtin-persistence", "events",
+               "--builtin-snapshot-every", "2", "--builtin-keep-events", "0") as cluster:
+        node = cluster.add("new")
+        add(node, 4 * ["idle", "waiting", "untouched"])
+        with shardbus.Worker(node.address, [subscriber(after)]):
+            assert wait_until(parked, "all sources are checked") == [{}]
+        wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_receiver")
+        add(node, ["waiting"])
+        assert node.stop() == 0
+        node = cluster.add("old")
+        add(node, 4 * ["idle", "waiting", "born"])
+        assert node.stop() == 0
+        node = cluster.add("newer")
+        add(node, ["untouched"])
+        cluster.worker(node, [subscriber(after)])
+        wait_until(lambda: node.admin("confirm_subscription",
+                                      {"receiver": "recent", "source": "counter"}))
+        assert wait_until(parked, "all sources are checked") == [
+            {"idle": 5, "waiting": 5, "born": 1}]
+        assert node.client.entity("recent", "untouched").ask("get") == [5]
+        node.ctl_json("subscriptions", "skip", "--notice", "expired", "recent", "counter", "idle",
+                      "5")
+        add(node, ["idle"])
+        wait_until(lambda: node.client.entity("recent", "idle").ask("get") == [9])

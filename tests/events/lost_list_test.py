@@ -2,8 +2,10 @@
 
 import pytest
 import shardbus
-from archives import archive, kept, operate
-from rooms import TIMEOUT, post, revisions, serving
+from archives import archive, await_kept, kept, operate
+from cluster import PATIENT, Cluster
+from postgres import Postgres
+from rooms import TIMEOUT, Brief, post, revisions, serving
 from waiting import wait_until
 
 OF_THE_LIST = "type = (SELECT type FROM shardbus.types WHERE name = '$subscriptions')"
@@ -35,6 +37,40 @@ def test_a_subscription_that_a_rollback_has_lost_is_stored_again(pair, after, wo
     if not worker_stays:
         pair.start(late)
     assert pair.delivered("brief") == TEXTS
+
+
+def test_a_subscription_whose_removal_a_rollback_has_brought_back_is_stored_again(pair):
+    late = archive("late", "brief", after="now")
+    add_and_remove(pair.node, late)
+    pair.first.sql(f"CREATE TABLE public.kept AS SELECT * FROM shardbus.entities "
+                   f"WHERE {OF_THE_LIST}")
+    with shardbus.Worker(pair.node.address, [late]):
+        operate(pair.node, "wait", "late", "brief")
+    with pair.first.list_is("refused"):
+        pair.first.sql(f"BEGIN; DELETE FROM shardbus.entities WHERE {OF_THE_LIST}; "
+                       "INSERT INTO shardbus.entities SELECT * FROM public.kept; COMMIT")
+        wait_until(lambda: pair.other.admin("subscriptions") == [], "the source's node has read it")
+        post(pair.brief, *TEXTS)
+    pair.start(late)
+    assert pair.delivered("brief") == TEXTS
+
+
+@pytest.mark.parametrize("after", ["oldest", "now"])
+def test_what_was_trimmed_while_a_subscription_was_removed_is_reported(postgres, after):
+    late = archive("late", "brief", after=after, on_notice="note")
+    with serving(postgres.new_database()) as node:
+        idle, born, untouched = (node.client.entity("brief", name) for name in "abc")
+        for room in (idle, untouched):
+            post(room, 1, 2)
+        add_and_remove(node, late)
+        for room in (idle, born):
+            post(room, 3, 4)
+        with shardbus.Worker(node.address, [late]):
+            for room in (idle, born, untouched):
+                post(room, "next")
+            await_kept(node, "late", "a", ["(expired 4)", "next"])
+            await_kept(node, "late", "b", ["(expired 2)", "next"])
+            await_kept(node, "late", "c", ["next"])
 
 
 @pytest.mark.parametrize("after", [0, "oldest", "now"])
@@ -72,3 +108,36 @@ def test_a_new_or_removed_subscription_is_refused_while_the_list_is_damaged(pair
     add_and_remove(pair.node, archive("late", "brief"))
     pair.first.sql(DAMAGE)
     pair.expect_refusal(archive(name, "brief", after="now"), "restore it from a backup")
+
+
+def test_a_start_with_a_damaged_list_needs_no_other_database(postgres, monkeypatch):
+    late, url = archive("late", "brief", after="now"), postgres.new_database()
+    with Postgres() as other:
+        monkeypatch.setenv("PGPASSWORD", other.password)
+        with serving(url) as node, shardbus.Worker(node.address, [late]):
+            operate(node, "wait", "late", "brief")
+            node.ctl_json("store", "add", "second", other.url.replace(f":{other.password}", ""),
+                          "--store", url)
+        other.stop()
+        postgres.sql(DAMAGE, url)
+        with serving(url) as node:
+            post(node.client.entity("brief", "a"), *TEXTS)
+            assert len(revisions(node.client.entity("brief", "a"), after="oldest")) == len(TEXTS)
+
+
+def test_with_a_damaged_list_a_subscriber_starts_only_once_all_members_mark(postgres):
+    late, url = archive("late", "brief", after="now"), postgres.new_database()
+    with serving(url) as node, shardbus.Worker(node.address, [late]):
+        operate(node, "wait", "late", "brief")
+    postgres.sql(DAMAGE, url)
+    with Cluster(*PATIENT, "--store", url) as cluster:
+        node, other = cluster.start("a", "b")
+        cluster.worker(other, [Brief])
+        cluster.wait(types=["brief"])
+        other.pause()
+        try:
+            with pytest.raises(shardbus.NotReady):
+                shardbus.Worker(node.address, [late]).start(4)
+        finally:
+            other.resume()
+        cluster.worker(node, [late])

@@ -16,6 +16,7 @@ from waiting import wait_until
 FIXTURE = pathlib.Path(__file__).with_name("fixtures") / "subscriptions-1.sbb"
 Copy = archive("copy", "brief", on_notice="note")
 Late = archive("late", "room", after="now")
+Recent = archive("recent", "brief", after="now", on_notice="note")
 
 
 def back_up_a_backlog(folder):
@@ -75,6 +76,33 @@ def test_a_restored_backup_continues_its_replay(tmp_path, postgres, fresh):
         await_kept(node, "late", "a", [2, "bad", 4] * 2)
         operate(node, "replay", "late", "room", "--yes")
         await_kept(node, "late", "a", [2, "bad", 4] * 3)
+
+
+def back_up_idle_sources(folder):
+    """The fixture with provisional origins and a confirmed subscription was written by this."""
+    url = f"sqlite:{folder}/db"
+    with serving(url) as node:
+        for name in ("written", "untouched"):
+            post(node.client.entity("brief", name), 1, 2)
+        with shardbus.Worker(node.address, [Recent]):
+            await_row(node, "recent", state="running", sources=0)
+            ctl_json("store", "backup", f"{folder}/new.sbb", "--store", url)
+    return folder / "new.sbb"
+
+
+@pytest.mark.parametrize("fresh", [True, False], ids=["to PostgreSQL", "format 1"])
+def test_a_restored_backup_knows_where_its_idle_sources_begin(tmp_path, postgres, fresh):
+    url = postgres.new_database() if fresh else f"sqlite:{tmp_path}/restored"
+    backup = back_up_idle_sources(tmp_path) if fresh else FIXTURE.with_name("origins-1.sbb")
+    ctl_json("store", "restore", str(backup), "--store", url)
+    with serving(url) as node:
+        order(node, "subscriptions", "remove", "recent", "brief", "--yes")
+        post(node.client.entity("brief", "written"), 3, 4)
+        with shardbus.Worker(node.address, [Recent]):
+            for name in ("written", "untouched"):
+                post(node.client.entity("brief", name), "next")
+            await_kept(node, "recent", "written", ["(expired 4)", "next"])
+            await_kept(node, "recent", "untouched", ["next"])
 
 
 def test_a_refused_row_parks_only_its_own_source(postgres):

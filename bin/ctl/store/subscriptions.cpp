@@ -48,8 +48,8 @@ constexpr std::array<SubscriptionAction, 7> kSubscriptionActions{{
     {"replay", "Deliver all retained events again.", "replaying",
      "the receivers apply every retained event again, and only `on_notice` resets their states"},
     {"recheck", "Have each source ask its receiver what it lacks.", "rechecking"},
-    {"remove", "End a subscription that no running release declares.", "removed",
-     "its undelivered events may then be trimmed"},
+    {"remove", "End a subscription that no running release declares. All members must answer.",
+     "removed", "its undelivered events may then be trimmed"},
 }};
 
 // Only an administrator may see the ids and errors of parked sources.

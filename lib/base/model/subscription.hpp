@@ -76,6 +76,7 @@ struct BacklogQuery {
   // Instead, all rows by id and name, from this name of `from_id` on, even those that a move has
   // left behind. Each is given the time `from_due`, and has its payload only if it is due then.
   std::optional<std::string> from_name{};
+  bool in_first_database = false;  // which has the reserved types; then the others may be down
 };
 
 // The running server on which a node has last reached a database. Until it has, it knows only the

@@ -68,7 +68,7 @@ class Planner {
   // A receiver that has begun without an origin did so while it wanted every event. If it loses its
   // cursor, only an origin shows that, and that it was owed the notice of an erase.
   [[nodiscard]] bool lacks_origin(const Plan& plan) const {
-    if (source_.origin != nullptr || !progress_.confirmed || !cursor_.has_begun() ||
+    if (has_final_origin() || !progress_.confirmed || !cursor_.has_begun() ||
         plan.kind == Plan::Kind::read || plan.notice == "changed")
       return false;
     return spec_.after != After::zero || (plan.notice == "erased" && !spec_.on_notice.empty());
@@ -158,12 +158,17 @@ class Planner {
   // For a receiver that has not begun: the revision after which a missing event is a loss.
   [[nodiscard]] std::optional<std::uint64_t> owed_after() const {
     if (spec_.after == After::zero) return 0;
-    if (source_.origin != nullptr) return source_.origin->revision;
-    return source_.mark.overflowed ? std::optional(reached_) : std::nullopt;
+    const Origin* const origin = source_.origin;
+    if (has_final_origin()) return origin->revision;
+    if (source_.mark.overflowed) return reached_;
+    if (origin != nullptr && origin->after == spec_.after) return origin->revision;
+    return std::nullopt;
+  }
+  [[nodiscard]] bool has_final_origin() const {
+    return source_.origin != nullptr && !source_.origin->provisional;
   }
   [[nodiscard]] const Origin* current_origin() const {
-    const Origin* const origin = source_.origin;
-    return origin != nullptr && origin->after == spec_.after ? origin : nullptr;
+    return has_final_origin() && source_.origin->after == spec_.after ? source_.origin : nullptr;
   }
 
   // Whatever was written under the mark counts as new, even if the clock has not moved.
@@ -201,17 +206,16 @@ class Planner {
     return reached_ == 0 && mark.intact < std::min(mark.erased, last_missing());
   }
 
-  [[nodiscard]] bool has_had_events() const {
-    return cursor_ != Cursor() || source_.origin != nullptr;
-  }
+  [[nodiscard]] bool has_had_events() const { return cursor_ != Cursor() || has_final_origin(); }
 
   [[nodiscard]] Plan expire() const {
+    const bool oldest_accepts_it = !has_had_events() && spec_.after != After::oldest;
     return jump(
         in_hole(last_missing()), "expired",
         {Errc::history_expired,
          "the revisions " + std::to_string(reached_ + 1) + " to " + std::to_string(last_missing()) +
              " were trimmed or erased; skip the notice `expired`, " +
-             (has_had_events() ? "" : "subscribe after `oldest`, ") + "or handle notices"});
+             (oldest_accepts_it ? "subscribe after `oldest`, " : "") + "or handle notices"});
   }
 
   [[nodiscard]] Plan restart(const Position& to) const {

@@ -189,21 +189,25 @@ std::string Origin::name_for(std::string_view receiver_type, std::string_view re
 std::optional<Origin> Origin::decode(const store::Reminder& row) {
   Origin origin{row.name};
   wire::Cursor in(row.payload);
-  wire::read_array(in, 3, [&] {
-    if (in.uint() != kRowFormat) return in.fail();
-    origin.revision = in.uint();
-    origin.after = static_cast<SubscriptionSpec::After>(in.uint(2));
-  });
+  const std::uint32_t items = in.array();
+  if (items < 3 || in.uint() != kRowFormat) return std::nullopt;
+  origin.revision = in.uint();
+  origin.after = static_cast<SubscriptionSpec::After>(in.uint(2));
+  if (items > 3) {
+    origin.provisional = in.boolean();
+    in.skip(items - 4);
+  }
   return in.ok() ? std::optional(std::move(origin)) : std::nullopt;
 }
 
 store::Reminder Origin::row() const {
   store::Reminder stored{name, kPositionRowsFrom + 1, 0, "$origin"};
   wire::Writer out(stored.payload);
-  out.array(3);
+  out.array(provisional ? 4 : 3);
   out.uint(kRowFormat);
   out.uint(revision);
   out.uint(static_cast<std::uint64_t>(after));
+  if (provisional) out.boolean(true);
   return stored;
 }
 

@@ -87,9 +87,11 @@ struct Origin {
   [[nodiscard]] store::Reminder row() const;
   friend bool operator==(const Origin&, const Origin&) = default;
 
-  std::string name;
+  std::string name{};
   std::uint64_t revision = 0;
   SubscriptionSpec::After after{};  // which has chosen it
+  // The receiver has not begun. It may begin earlier, but is owed all events after the revision.
+  bool provisional = false;
 };
 inline bool is_origin_row(const store::Reminder& row) {
   return row.due_ms == kPositionRowsFrom + 1;

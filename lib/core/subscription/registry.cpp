@@ -6,12 +6,11 @@
 namespace shardbus::subscription {
 namespace {
 
-// The last one, `confirmed`, is optional.
-constexpr std::uint32_t kSubscriptionElements = 15;
+constexpr std::uint32_t kRequiredElements = 14, kSubscriptionElements = 16;
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
   const std::uint32_t elements = in.array();
-  if (elements < kSubscriptionElements - 1) return in.fail();
+  if (elements < kRequiredElements) return in.fail();
   one.receiver = in.text(wire::kTypeBytesMax);
   one.source = in.text(wire::kTypeBytesMax);
   one.spec.method = in.text(wire::kMethodBytesMax);
@@ -26,8 +25,9 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.paused = in.boolean();
   one.removed = in.boolean();
   one.epoch = in.uint(UINT64_MAX);
+  one.confirmed = elements > kRequiredElements && in.boolean();
   if (elements < kSubscriptionElements) return;
-  one.confirmed = in.boolean();
+  one.has_origins = in.boolean();
   in.skip(elements - kSubscriptionElements);
 }
 
@@ -48,6 +48,7 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.boolean(one.removed);
   out.uint(one.epoch);
   out.boolean(one.confirmed);
+  out.boolean(one.has_origins);
 }
 
 }  // namespace
@@ -60,6 +61,11 @@ std::string Subscription::receiver_of(const std::string& source_id) const {
 void Subscription::begin_sweep() {
   ++sweeps;
   sweep_from.emplace();
+}
+
+void Subscription::end_sweep() {
+  sweep_from.reset();
+  has_origins = true;
 }
 
 // A restored registry has forgotten generations that cursors in other databases still have.
@@ -136,9 +142,10 @@ Status Registry::declare(const std::string& receiver, const std::string& source,
     one.paused = one.confirmed = false;
     one.epoch = 0;
   }
-  if (is_new || one.spec.to != spec.to || one.spec.buckets != spec.buckets ||
-      one.spec.after != spec.after)
-    one.begin_sweep();
+  const bool moves_origins =
+      one.spec.to != spec.to || one.spec.buckets != spec.buckets || one.spec.after != spec.after;
+  if (moves_origins) one.has_origins = false;
+  if (is_new || moves_origins) one.begin_sweep();
   one.spec = spec;
   return {};
 }
@@ -152,6 +159,17 @@ void Registry::note_servers(const std::vector<DatabaseServer>& servers) {
     if (one.run != 0) runs[one.database] = one.run;
   }
   if (std::exchange(runs_, runs) != runs) sweep_all();
+}
+
+// That member may trim a source before the first sweep has found where `now` is in it.
+void Registry::note_older_member() {
+  bool has_swept = false;
+  for (Subscription& one : all_) {
+    if (one.removed) continue;
+    has_swept = has_swept || one.sweep_from != "";
+    if (one.confirmed && one.spec.after == SubscriptionSpec::After::now) one.has_origins = true;
+  }
+  if (has_swept) sweep_all();
 }
 
 void Registry::sweep_all() {

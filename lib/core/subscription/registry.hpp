@@ -14,6 +14,7 @@ struct Subscription {
   [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
   void begin_sweep();
+  void end_sweep();
   void replay(std::int64_t now_ms);
   // For each lease of the source's first shard. If an epoch was left out, its holder may not have
   // known the subscription, and so may have written events without marks.
@@ -32,6 +33,8 @@ struct Subscription {
   bool removed = false;
   std::uint64_t epoch = 0;  // the highest one that was noted
   bool confirmed = false;   // each later event of its source is committed with a mark
+  // A sweep has given each source an origin. So one without is younger, or has lost it.
+  bool has_origins = false;
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers
@@ -56,6 +59,8 @@ class Registry {
   // One of several databases may lose commits alone, even while no node runs. Whatever can do that
   // changes the run of its server, so another run calls for sweeps.
   void note_servers(const std::vector<DatabaseServer>& servers);
+  // For a member that writes without marks. No sweep ends while there is one.
+  void note_older_member();
   void sweep_all();
   friend bool operator==(const Registry&, const Registry&) = default;
 

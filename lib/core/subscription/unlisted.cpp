@@ -6,9 +6,14 @@ void Unlisted::on_read(const Registry& before, const Registry& after) {
   all_.resize(lost_);
   all_.insert(all_.end(), before.all().begin(), before.all().end());
   std::erase_if(all_, [&after](const Subscription& one) {
-    return one.removed || after.find(one.receiver, one.source) != nullptr;
+    const Subscription* const found = after.find(one.receiver, one.source);
+    const bool is_lost = found == nullptr || (found->removed && found->sweeps < one.sweeps);
+    return one.removed || !is_lost;
   });
-  for (Subscription& one : all_) one.sweep_from.emplace();
+  for (Subscription& one : all_) {
+    one.sweep_from.emplace();
+    one.has_origins = false;  // they may be lost too
+  }
   lost_ = all_.size();
 }
 
@@ -21,7 +26,7 @@ void Unlisted::presume(const std::string& receiver, const std::string& source) {
 void Unlisted::declare_lost(Registry& registry) const {
   for (std::size_t i = 0; i < lost_; ++i) {
     const Subscription& one = all_[i];
-    if (registry.find(one.receiver, one.source) != nullptr ||
+    if (registry.find_live(one.receiver, one.source) != nullptr ||
         !registry.declare(one.receiver, one.source, one.spec, 0))
       continue;
     Subscription& added = *registry.find_live(one.receiver, one.source);

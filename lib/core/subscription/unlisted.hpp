@@ -11,8 +11,8 @@ class Unlisted {
  public:
   static constexpr std::uint32_t kPresumedNumber = Registry::kSubscriptionsMax;
 
-  // A removal leaves an entry, so one that has vanished was lost by a failover or a restore. This
-  // also ends what `presume` has added.
+  // A removal leaves an entry with all its sweeps. So one that has vanished, or is removed with
+  // fewer, was lost by a failover or a restore. This also ends what `presume` has added.
   void on_read(const Registry& before, const Registry& after);
   // For one that a release declares, while the registry is unreadable.
   void presume(const std::string& receiver, const std::string& source);

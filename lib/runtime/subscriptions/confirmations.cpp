@@ -22,6 +22,7 @@ struct Confirmations::Attempt {
   Status obstacle{Errc::not_ready, "the store or a member is slow to answer; try again"};
   std::uint32_t setbacks = 0;
   bool busy = false;
+  bool is_marked = false;  // by all members, while the registry is damaged
   LeaseCensus census{};
   decltype(declaration_of({}, 0)) counted_for{};
 };
@@ -49,18 +50,15 @@ void Confirmations::request(const std::string& receiver, const release::Descript
   }
 }
 
-// A damaged registry must not stop the hosts of earlier subscriptions, whose sources still mark.
 runtime::HostVerdict Confirmations::judge(const std::string& receiver,
                                           const release::Description& description) const {
   runtime::HostVerdict verdict;
   for (const auto& [source, spec] : description.subscriptions) {
     const Key key{receiver, source};
-    const Subscription* const stored = keeper_.registry().find(receiver, source);
-    const bool is_known =
-        stored != nullptr ? !stored->removed : keeper_.unlisted().has(receiver, source);
-    if (is_confirmed(key) || (keeper_.is_damaged() && is_known)) continue;
     const auto found = attempts_.find(key);
     const Attempt* const attempt = found == attempts_.end() ? nullptr : found->second.get();
+    if (is_confirmed(key) || (keeper_.is_damaged() && attempt != nullptr && attempt->is_marked))
+      continue;
     const bool waits = attempt != nullptr && parts_.context.now < attempt->patient_until;
     if (!waits && spec.after == SubscriptionSpec::After::zero) continue;
     std::string why = "the subscription of " + receiver;
@@ -86,7 +84,7 @@ void Confirmations::step() {
     if (next_round(*attempt) > parts_.context.now) continue;
     attempt->busy = true;
     keeper_.refresh([this, attempt = attempt](const Status& read) {
-      read ? on_read(attempt) : end_round(*attempt, read);
+      read ? on_read(attempt) : on_unread(attempt, read);
     });
   }
 }
@@ -108,7 +106,25 @@ bool Confirmations::is_busy() const {
   });
 }
 
+// A damaged registry must not stop the hosts of earlier subscriptions, whose sources still mark.
+void Confirmations::on_unread(const AttemptPtr& attempt, const Status& error) {
+  if (!keeper_.is_damaged() || !keeper_.marks(attempt->key) || attempt->is_marked ||
+      parts_.context.joining)
+    return end_round(*attempt, error);
+  const auto outcome = std::make_shared<Status>();
+  parts_.ask_members(
+      kSyncMethod, sync_request(kMarkingAction, attempt->key),
+      [outcome](const std::string& name, const ReplyView& reply) {
+        if (*outcome) *outcome = outcome_of_sync(name, reply);
+      },
+      [this, attempt, outcome] {
+        attempt->is_marked = static_cast<bool>(*outcome);
+        end_round(*attempt, *outcome);
+      });
+}
+
 void Confirmations::on_read(const AttemptPtr& attempt) {
+  attempt->is_marked = false;
   if (is_confirmed(attempt->key)) return end_round(*attempt, {});
   if (parts_.context.joining)
     return end_round(*attempt, {Errc::not_ready, "this node has not joined its cluster"});
@@ -156,6 +172,14 @@ void Confirmations::end_round(Attempt& attempt, const Status& outcome) const {
   attempt.obstacle = outcome;
   attempt.not_before =
       parts_.context.now + milliseconds(5 << std::min(attempt.setbacks++, kDoublingsMax));
+}
+
+void confirm_marking(RegistryKeeper& keeper, const Key& key, RegistryKeeper::Done done) {
+  if (keeper.marks(key)) return done({});
+  keeper.refresh([&keeper, key, done = std::move(done)](const Status& read) {
+    if (keeper.marks(key)) return done({});
+    done(read ? unknown_subscription(key) : read);
+  });
 }
 
 }  // namespace shardbus::subscription

@@ -34,6 +34,7 @@ class Confirmations {
   [[nodiscard]] bool is_confirmed(const Key& key) const;
   void want(const Key& key, const SubscriptionSpec& spec);
   [[nodiscard]] Time next_round(const Attempt& attempt) const;
+  void on_unread(const AttemptPtr& attempt, const Status& error);
   void on_read(const AttemptPtr& attempt);
   void declare(const AttemptPtr& attempt);
   void take_census(const AttemptPtr& attempt, const Subscription& stored);
@@ -45,5 +46,11 @@ class Confirmations {
   std::map<Key, SubscriptionSpec> hosted_;  // as of `seen_changes_`
   std::uint64_t seen_changes_ = 0;
 };
+
+// With this action of kSyncMethod, the member says whether its sources mark their events for the
+// subscription. That stands in for a confirmation while the registry is damaged.
+inline constexpr std::string_view kMarkingAction = "marking";
+// A member's side of that.
+void confirm_marking(RegistryKeeper& keeper, const Key& key, RegistryKeeper::Done done);
 
 }  // namespace shardbus::subscription

@@ -29,7 +29,9 @@ std::vector<std::string> possible_subscribers(Store& store) {
       loaded ? !decode_registry(loaded->at(0)) : loaded.error().code() == Errc::store_corrupt;
   if (!is_damaged) return {};
   std::vector<std::string> types;
-  for (BacklogQuery query{.type = runtime::kReleasesType, .every_entity = true};;) {
+  BacklogQuery query{.type = runtime::kReleasesType, .every_entity = true};
+  query.in_first_database = true;
+  while (true) {
     const auto page =
         await_rows<BacklogRow>([&](auto done) { reader->read_backlog(query, std::move(done)); });
     if (!page) return types;

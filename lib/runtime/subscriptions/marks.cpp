@@ -21,10 +21,23 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
   if (!record.is_stored()) mark.erased = revision;
   put_row(parts_.table, record, mark.row());
   EntityPositions::of(record).marks.push_back({std::move(mark)});
+  ensure_origin(record, subscription);
+}
+
+// A node that does not know the subscription trims without regard to it, even under a mark. Before
+// the first delivery, only an origin shows whether the receiver was owed those events.
+void Marks::ensure_origin(Record& record, const Subscription& subscription) {
+  const SubscriptionSpec::After after = subscription.spec.after;
+  if (after == SubscriptionSpec::After::zero) return;
+  const Origin* const known = origin(record, subscription);
+  if (known != nullptr && (!known->provisional || known->after == after)) return;
+  const std::uint64_t revision = subscription.has_origins ? 0 : record.stored.revision;
+  set_origin(record, subscription, {.revision = revision, .after = after, .provisional = true});
 }
 
 void Marks::doubt(Record& record, const Subscription& subscription) {
   ensure(record, subscription);
+  ensure_origin(record, subscription);
   auto& [mark, lane] = *EntityPositions::find(record, subscription.receiver);
   mark.number = subscription.number;
   mark.acknowledged = 0;

@@ -33,6 +33,7 @@ class Marks {
   void on_purged(Record& record);
 
  private:
+  void ensure_origin(Record& record, const Subscription& subscription);
   // `now_ms` decides which marks are too old to spare anything.
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted, std::int64_t now_ms);
   void trim(Record& record, std::uint64_t revision);

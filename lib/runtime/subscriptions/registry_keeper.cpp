@@ -25,6 +25,16 @@ Status unknown_subscription(const Key& key) {
                                       "`; `shardbusctl subscriptions` lists them"};
 }
 
+std::string sync_request(std::string_view action, const Key& key) {
+  std::string request;
+  wire::Writer out(request);
+  out.map(3);
+  for (const std::string_view text : std::initializer_list<std::string_view>{
+           "action", action, "receiver", key.first, "source", key.second})
+    out.str(text);
+  return request;
+}
+
 Status outcome_of_sync(const std::string& member, const ReplyView& reply) {
   const bool lacks_store = reply.error == Errc::config_mismatch;
   if (reply.ok() || lacks_store) return {};
@@ -41,6 +51,11 @@ RegistryKeeper::RegistryKeeper(const Parts& parts, TimelineFence& fence)
 const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscription) const {
   const auto found = declared_.find({subscription.receiver, subscription.source});
   return found == declared_.end() ? nullptr : &found->second.spec;
+}
+
+bool RegistryKeeper::marks(const Key& key) const {
+  const Subscription* const stored = registry_.find(key.first, key.second);
+  return (stored != nullptr && !stored->removed) || unlisted_.has(key.first, key.second);
 }
 
 std::map<Key, SubscriptionSpec> RegistryKeeper::hosted() const {
@@ -183,7 +198,6 @@ void RegistryKeeper::review_servers() {
   if (!has_news_ && !registry_.all().empty()) stored_servers_ = servers_;
 }
 
-// A member before 0.4.0 writes events without marks. No sweep ends while there is one.
 Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
   Registry next = registry_;
   unlisted_.declare_lost(next);
@@ -201,12 +215,8 @@ Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
     const DurableShard* const first = one.removed ? nullptr : parts_.first_shard(one.source);
     if (first != nullptr) next.find_live(one.receiver, one.source)->note_epoch(first->epoch);
   }
-  const auto has_swept = [](const Subscription& one) {
-    return !one.removed && one.sweep_from != "";
-  };
-  if (owes_sweeps_ ||
-      (parts_.context.has_member_before_0_4 && std::ranges::any_of(next.all(), has_swept)))
-    next.sweep_all();
+  if (owes_sweeps_) next.sweep_all();
+  if (parts_.context.has_member_before_0_4) next.note_older_member();
   return next;
 }
 

@@ -13,15 +13,17 @@ inline constexpr const char* kRegistryId = "all";
 // Errors: store_corrupt, version_mismatch.
 Result<Registry> decode_registry(const store::StoredEntity& entity);
 
+using Key = std::pair<std::string, std::string>;  // receiver and source
+Status unknown_subscription(const Key& key);
+
 // The method of `$node` that has a member read the registry; see Sweep.
 inline constexpr std::string_view kSyncMethod = "sync_subscriptions";
 // With this action, the member only says whether its copy of the registry is empty.
 inline constexpr std::string_view kUnusedAction = "unused";
+// The payload of that method for an action that concerns one subscription.
+std::string sync_request(std::string_view action, const Key& key);
 // Errors: not_ready, unless that member has read the registry or keeps no copy of it.
 Status outcome_of_sync(const std::string& member, const ReplyView& reply);
-
-using Key = std::pair<std::string, std::string>;  // receiver and source
-Status unknown_subscription(const Key& key);
 
 // A cluster without subscriptions reads the registry only at a join and after new leases, and never
 // writes it.
@@ -38,6 +40,8 @@ class RegistryKeeper {
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
   [[nodiscard]] bool has_read() const { return reads_.succeeded > 0; }
   [[nodiscard]] const Unlisted& unlisted() const { return unlisted_; }
+  // Whether the sources on this node mark their events for it.
+  [[nodiscard]] bool marks(const Key& key) const;
   // Whether the stored one cannot be read until an operator repairs it.
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
   // Whether this node has something to store in the registry, which may call for a sweep.

@@ -1,7 +1,5 @@
 #include "runtime/subscriptions/removal.hpp"
 
-#include "wire/writer.hpp"
-
 namespace shardbus::subscription {
 namespace {
 
@@ -45,12 +43,6 @@ class Removal : public std::enable_shared_from_this<Removal> {
   }
 
   void ask_members(Step next) {
-    std::string request;
-    wire::Writer out(request);
-    out.map(3);
-    for (const std::string_view text : std::initializer_list<std::string_view>{
-             "action", kUnhostedAction, "receiver", key_.first, "source", key_.second})
-      out.str(text);
     const auto outcome = std::make_shared<Status>();
     auto each = [outcome](const std::string& name, const ReplyView& reply) {
       const bool is_before_0_4 = reply.error == Errc::no_such_method;
@@ -58,7 +50,7 @@ class Removal : public std::enable_shared_from_this<Removal> {
       *outcome =
           reply.error == Errc::invalid_argument ? reply.status() : outcome_of_sync(name, reply);
     };
-    parts_.ask_members(kSyncMethod, request, each,
+    parts_.ask_members(kSyncMethod, sync_request(kUnhostedAction, key_), each,
                        [outcome, go_on = then(next)] { go_on(*outcome); });
   }
 

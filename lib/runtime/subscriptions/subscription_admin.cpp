@@ -1,5 +1,6 @@
 #include "runtime/subscriptions/subscription_admin.hpp"
 
+#include "runtime/subscriptions/confirmations.hpp"
 #include "runtime/subscriptions/lag_survey.hpp"
 #include "runtime/subscriptions/lease_census.hpp"
 #include "runtime/subscriptions/removal.hpp"
@@ -68,10 +69,11 @@ void SubscriptionAdmin::on_call(std::string_view method, std::string_view payloa
     return answer(to,
                   unused ? Status() : Status(Errc::not_ready, "read the list of subscriptions"));
   }
-  if (method == kSyncMethod && request->action == kUnhostedAction) {
-    return confirm_unhosted(keeper_, request->key(),
-                            [this, to](const Status& outcome) { answer(to, outcome); });
-  }
+  const auto reply = [this, to](const Status& outcome) { answer(to, outcome); };
+  if (method == kSyncMethod && request->action == kUnhostedAction)
+    return confirm_unhosted(keeper_, request->key(), reply);
+  if (method == kSyncMethod && request->action == kMarkingAction)
+    return confirm_marking(keeper_, request->key(), reply);
   if (method == kSyncMethod) return sync(*request, to);
   if (method == "change_subscription") {
     const bool has_source = request->action == "skip" || request->action == "retry";

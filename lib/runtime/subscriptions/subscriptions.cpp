@@ -248,7 +248,10 @@ class NodeSubscriptions final : public runtime::Subscriptions {
       return std::tie(any.receiver, any.source, any.spec, any.since_ms, any.generation,
                       any.removed);
     };
-    const bool sends = one != nullptr && (one->removed || hindrance(parts_, keeper_, *one).empty());
+    // The flow of a removed subscription removes its marks.
+    const bool sends =
+        one != nullptr && (one->removed ? !keeper_.marks({one->receiver, one->source})
+                                        : hindrance(parts_, keeper_, *one).empty());
     if (work.flow && (one == nullptr || essence(work.flow->subscription()) != essence(*one))) {
       work.scans.clear();
       std::exchange(work.flow, nullptr)->close();

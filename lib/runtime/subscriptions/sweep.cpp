@@ -120,7 +120,8 @@ void Sweep::save() {
   auto note = [self, left](Registry& registry, std::int64_t /*now_ms*/) {
     const Subscription& own = self->subscription_;
     Subscription* const stored = registry.find_live(own.receiver, own.source);
-    if (stored != nullptr && stored->sweep_from && self->is_for(*stored)) stored->sweep_from = left;
+    if (stored == nullptr || !stored->sweep_from || !self->is_for(*stored)) return Status();
+    left ? (void)(stored->sweep_from = left) : stored->end_sweep();
     return Status();
   };
   keeper_.change(std::move(note), [self](const Status& outcome) {

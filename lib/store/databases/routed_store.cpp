@@ -291,6 +291,7 @@ class RoutedStore final : public Store,
 
   void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override {
     using Page = std::vector<BacklogRow>;
+    if (query.in_first_database) return pools().at(0)->read_backlog(query, std::move(done));
     const auto ask = [routing = routing_, query](std::uint32_t database, Done<Page> part) {
       routing->pools().at(database)->read_backlog(query, std::move(part));
     };

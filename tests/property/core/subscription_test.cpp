@@ -5,6 +5,7 @@
 #include "base/random.hpp"
 #include "core/subscription/delivery_plan.hpp"
 #include "core/subscription/timeline_fence.hpp"
+#include "core/subscription/unlisted.hpp"
 
 namespace shardbus::subscription {
 namespace {
@@ -242,6 +243,24 @@ TEST(SubscriptionOrigin, TellsALossFromWhatWasNeverWanted) {
   EXPECT_EQ(plan_for(2).revision, 3);
 }
 
+TEST(SubscriptionOrigin, AProvisionalOneShowsALossButPromisesNoNotice) {
+  using enum SubscriptionSpec::After;
+  const auto plan_for = [](const Origin& origin, const Mark& mark) {
+    const Subscription subscription{.spec = {.after = oldest, .on_notice = "note"}};
+    Progress progress{.confirmed = true};
+    return plan_delivery({subscription, mark, 6, &origin}, progress, {6, false, {{6, 1, "e"}}});
+  };
+  const Mark trimmed{.intact = 6, .trimmed = true};
+  EXPECT_EQ(plan_for({"", 2, oldest, true}, trimmed).notice, "expired");
+  EXPECT_EQ(plan_for({"", 2, oldest, true}, trimmed).revision, 3);
+  const Origin final_origin{"", 5, oldest};
+  EXPECT_EQ(plan_for({"", 5, oldest, true}, trimmed).origin, final_origin);
+  EXPECT_EQ(plan_for({"", 2, now, true}, trimmed).origin, final_origin);
+  const Mark erased{.intact = 5, .erased = 5};
+  EXPECT_EQ(plan_for({"", 4, oldest, true}, erased).origin, final_origin);
+  EXPECT_EQ(plan_for({"", 4, oldest}, erased).notice, "erased");
+}
+
 TEST(SubscriptionMark, AReplayWithoutNoticesPassesOnlyOverEventsThatTheReceiverHas) {
   const auto plan_for = [](std::uint64_t trimmed_to) {
     Progress progress{Cursor{{.revision = 7}}.moved_to({.revision = 2}), true};
@@ -276,6 +295,48 @@ TEST(SubscriptionRegistry, AConfirmationIsStoredAndEndsWithTheSubscription) {
   registry.find_live("copy", "room")->removed = true;
   ASSERT_TRUE(registry.declare("copy", "room", {.method = "keep", .buckets = 2}, 7));
   EXPECT_FALSE(reread(registry).all().at(0).confirmed);
+}
+
+TEST(SubscriptionRegistry, OriginsCountFromTheEndOfASweepUntilTheReceiversChange) {
+  Registry registry;
+  const auto has_origins_with = [&registry](const SubscriptionSpec& spec) {
+    EXPECT_TRUE(registry.declare("copy", "room", spec, 5));
+    return Registry::decode(registry.encode()).value().all().at(0).has_origins;
+  };
+  EXPECT_FALSE(has_origins_with({.method = "record"}));
+  registry.find_live("copy", "room")->end_sweep();
+  registry.sweep_all();
+  registry.find_live("copy", "room")->removed = true;
+  EXPECT_TRUE(has_origins_with({.method = "keep"}));
+  EXPECT_FALSE(has_origins_with({.method = "keep", .buckets = 2}));
+}
+
+TEST(SubscriptionRegistry, AnOlderMemberEndsTheSearchForNowOnceHostsMayHaveStarted) {
+  Registry registry;
+  for (const std::string receiver : {"started", "waiting"})
+    ASSERT_TRUE(registry.declare(receiver, "room", {.after = SubscriptionSpec::After::now}, 5));
+  registry.find_live("started", "room")->confirmed = true;
+  registry.note_older_member();
+  EXPECT_TRUE(registry.find("started", "room")->has_origins);
+  EXPECT_FALSE(registry.find("waiting", "room")->has_origins);
+}
+
+TEST(SubscriptionUnlisted, TellsARemovalFromALostDeployment) {
+  Registry removed;
+  ASSERT_TRUE(removed.declare("copy", "room", {}, 5));
+  removed.find_live("copy", "room")->end_sweep();
+  const Registry first = removed;
+  removed.find_live("copy", "room")->removed = true;
+  Registry second = removed;
+  ASSERT_TRUE(second.declare("copy", "room", {}, 6));
+  Unlisted unlisted;
+  unlisted.on_read(first, removed);
+  EXPECT_FALSE(unlisted.has("copy", "room"));
+  unlisted.on_read(second, removed);
+  ASSERT_TRUE(unlisted.has("copy", "room"));
+  EXPECT_FALSE(unlisted.all().at(0).has_origins);
+  unlisted.declare_lost(removed);
+  EXPECT_EQ(removed, second);
 }
 
 TEST(SubscriptionRegistry, OnlyAnEpochThatWasLeftOutCallsForASweep) {

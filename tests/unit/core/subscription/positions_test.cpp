@@ -45,5 +45,11 @@ TEST(StoredOrigin, HasItsReceiverInItsName) {
   EXPECT_EQ(origin.row().payload, row.payload);
 }
 
+TEST(StoredOrigin, HasAFourthElementOnlyWhileItIsProvisional) {
+  const Origin origin{Origin::name_for("r", "id"), 5, SubscriptionSpec::After::now, true};
+  EXPECT_EQ(origin.row().payload, "\x94\x01\x05\x02\xc3");
+  EXPECT_EQ(Origin::decode(origin.row()), origin);
+}
+
 }  // namespace
 }  // namespace shardbus::subscription::positions_test
