@@ -194,9 +194,17 @@ class Planner {
         !events_.empty() && spec_.after != After::zero && current_origin() == nullptr;
     Plan plan = continue_at_next();
     if (sets_origin && plan.kind != Plan::Kind::read) plan.origin = {"", reached_, spec_.after};
+    if (plan.kind == Plan::Kind::rest) plan.origin = moved_provisional_origin();
     plan.needs_lease_check =
         plan.needs_lease_check || reached_ > 0 || progress_.search || plan.origin;
     return plan;
+  }
+
+  // The next mark could not tell an erase that was passed over here from trimming.
+  [[nodiscard]] std::optional<Origin> moved_provisional_origin() const {
+    const Origin* const origin = source_.origin;
+    if (origin == nullptr || !origin->provisional || origin->revision >= reached_) return {};
+    return Origin{"", reached_, origin->after, true};
   }
 
   // An erase leaves the events that a mark spares, and one from before the mark is no news. The

@@ -261,6 +261,16 @@ TEST(SubscriptionOrigin, AProvisionalOneShowsALossButPromisesNoNotice) {
   EXPECT_EQ(plan_for({"", 4, oldest}, erased).notice, "erased");
 }
 
+TEST(SubscriptionOrigin, AProvisionalOneMovesPastAnEraseThatNeedsNoNotice) {
+  const Subscription subscription{.spec = {.after = SubscriptionSpec::After::oldest}};
+  const Origin origin{"", 3, subscription.spec.after, true};
+  const Mark mark{.intact = 3, .trimmed = true, .erased = 4};
+  Progress progress{.confirmed = true};
+  const Plan plan = plan_delivery({subscription, mark, 4, &origin}, progress, {});
+  EXPECT_EQ(plan.kind, Plan::Kind::rest);
+  EXPECT_EQ(plan.origin, (Origin{"", 4, subscription.spec.after, true}));
+}
+
 TEST(SubscriptionMark, AReplayWithoutNoticesPassesOnlyOverEventsThatTheReceiverHas) {
   const auto plan_for = [](std::uint64_t trimmed_to) {
     Progress progress{Cursor{{.revision = 7}}.moved_to({.revision = 2}), true};
