@@ -19,10 +19,10 @@ class Revisions:
         return self.state
 
 
-def subscriber(after):
+def subscriber(after, **options):
     @shardbus.define("recent", shards=2)
     class Recent(Revisions):
-        @shardbus.subscribes("counter", after=after)
+        @shardbus.subscribes("counter", after=after, **options)
         def record(self, item):
             self.state.append(item.revision)
 
@@ -129,3 +129,20 @@ def test_events_that_were_trimmed_before_a_first_delivery_are_no_silent_gap(new_
                       "5")
         add(node, ["idle"])
         wait_until(lambda: node.client.entity("recent", "idle").ask("get") == [9])
+
+
+def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(new_database):
+    with Mixed("--store", new_database(), "--builtin-persistence", "events",
+               "--builtin-snapshot-every", "2", "--builtin-keep-events", "0") as cluster:
+        node = cluster.add("new")
+        add(node, "aaaa")
+        with shardbus.Worker(node.address, [subscriber("now")]):
+            node.ctl_json("subscriptions", "wait", "recent", "counter")
+        wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_receiver")
+        old = cluster.add("old")
+        cluster.wait_settled()
+        cluster.worker(node, [subscriber("now", to="all")])
+        node.ctl_json("subscriptions", "recheck", "recent", "counter")
+        assert old.stop() == 0
+        cluster.wait_settled()
+        node.ctl_json("subscriptions", "wait", "recent", "counter")

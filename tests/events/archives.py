@@ -74,3 +74,10 @@ def await_row(node, name, **wanted):
 
 def operate(node, *words):
     return node.ctl_json("subscriptions", *map(str, words))
+
+
+def add_and_remove(node, subscriber):
+    with shardbus.Worker(node.address, [subscriber]):
+        operate(node, "wait", "late", "brief")
+    remove = ("subscriptions", "remove", "late", "brief", "--yes")
+    wait_until(lambda: node.ctl(*remove).returncode == 0, "it is removed", TIMEOUT)

@@ -2,7 +2,7 @@
 
 import pytest
 import shardbus
-from archives import archive, await_kept, kept, operate
+from archives import add_and_remove, archive, await_kept, kept, operate
 from cluster import PATIENT, Cluster
 from postgres import Postgres
 from rooms import TIMEOUT, Brief, post, revisions, serving
@@ -12,13 +12,6 @@ OF_THE_LIST = "type = (SELECT type FROM shardbus.types WHERE name = '$subscripti
 TEXTS = list(map(str, range(10)))
 DAMAGE = f"UPDATE shardbus.entities SET state = '\\xc1'::bytea || state WHERE {OF_THE_LIST}"
 REPAIR = f"UPDATE shardbus.entities SET state = substr(state, 2) WHERE {OF_THE_LIST}"
-
-
-def add_and_remove(node, subscriber):
-    with shardbus.Worker(node.address, [subscriber]):
-        operate(node, "wait", "late", "brief")
-    remove = ("subscriptions", "remove", "late", "brief", "--yes")
-    wait_until(lambda: node.ctl(*remove).returncode == 0, "it is removed", TIMEOUT)
 
 
 @pytest.mark.parametrize("after", ["oldest", "now"])

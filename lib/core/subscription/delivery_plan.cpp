@@ -180,15 +180,14 @@ class Planner {
 
   Plan begin() {
     if (spec_.after == After::now && !progress_.search) return search_for_now();
+    bool owes_erase = was_purged_under_mark();
     const std::optional<std::uint64_t> owed = owed_after();
     if (owed && last_missing() > std::max(*owed, reached_)) {
       reached_ = std::max(*owed, reached_);
       if (may_be_trimmed()) return expire();
-      if (has_had_events() && !spec_.on_notice.empty())
-        return jump(in_hole(last_missing()), "erased");
+      owes_erase = owes_erase || has_had_events() || was_written_without_mark();
     }
-    if (was_purged_under_mark() && !spec_.on_notice.empty())
-      return jump(in_hole(last_missing()), "erased");
+    if (owes_erase && !spec_.on_notice.empty()) return jump(in_hole(last_missing()), "erased");
     reached_ = last_missing();
     const bool sets_origin =
         !events_.empty() && spec_.after != After::zero && current_origin() == nullptr;
@@ -214,10 +213,17 @@ class Planner {
     return reached_ == 0 && mark.intact < std::min(mark.erased, last_missing());
   }
 
+  // Otherwise a mark begins at the provisional origin, which moves with each erase.
+  [[nodiscard]] bool was_written_without_mark() const {
+    const Origin* const origin = source_.origin;
+    return origin != nullptr && origin->provisional && origin->after == spec_.after &&
+           origin->revision < source_.mark.intact;
+  }
+
   [[nodiscard]] bool has_had_events() const { return cursor_ != Cursor() || has_final_origin(); }
 
   [[nodiscard]] Plan expire() const {
-    const bool oldest_accepts_it = !has_had_events() && spec_.after != After::oldest;
+    const bool oldest_accepts_it = !has_had_events() && spec_.after == After::zero;
     return jump(
         in_hole(last_missing()), "expired",
         {Errc::history_expired,

@@ -27,7 +27,7 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.epoch = in.uint(UINT64_MAX);
   one.confirmed = elements > kRequiredElements && in.boolean();
   if (elements < kSubscriptionElements) return;
-  one.has_origins = in.boolean();
+  one.origins = static_cast<Origins>(in.uint(2));
   in.skip(elements - kSubscriptionElements);
 }
 
@@ -48,7 +48,7 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.boolean(one.removed);
   out.uint(one.epoch);
   out.boolean(one.confirmed);
-  out.boolean(one.has_origins);
+  out.uint(static_cast<std::uint64_t>(one.origins));
 }
 
 }  // namespace
@@ -65,7 +65,7 @@ void Subscription::begin_sweep() {
 
 void Subscription::end_sweep() {
   sweep_from.reset();
-  has_origins = true;
+  origins = Origins::all;
 }
 
 // A restored registry has forgotten generations that cursors in other databases still have.
@@ -144,7 +144,7 @@ Status Registry::declare(const std::string& receiver, const std::string& source,
   }
   const bool moves_origins =
       one.spec.to != spec.to || one.spec.buckets != spec.buckets || one.spec.after != spec.after;
-  if (moves_origins) one.has_origins = false;
+  if (moves_origins && known != nullptr) one.origins = Origins::outdated;
   if (is_new || moves_origins) one.begin_sweep();
   one.spec = spec;
   return {};
@@ -167,7 +167,9 @@ void Registry::note_older_member() {
   for (Subscription& one : all_) {
     if (one.removed) continue;
     has_swept = has_swept || one.sweep_from != "";
-    if (one.confirmed && one.spec.after == SubscriptionSpec::After::now) one.has_origins = true;
+    const bool seeks_now =
+        one.origins == Origins::none && one.spec.after == SubscriptionSpec::After::now;
+    if (seeks_now && one.confirmed) one.origins = Origins::all;
   }
   if (has_swept) sweep_all();
 }

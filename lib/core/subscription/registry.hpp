@@ -7,6 +7,13 @@
 
 namespace shardbus::subscription {
 
+// Which sources a sweep has given an origin for their present receivers.
+enum class Origins : std::uint8_t {
+  none,      // the first sweep has not ended
+  all,       // so a source without one is younger, or has lost it
+  outdated,  // the receivers or `after` have changed
+};
+
 struct Subscription {
   // The entity that gets the events of this one.
   [[nodiscard]] std::string receiver_of(const std::string& source_id) const;
@@ -33,8 +40,7 @@ struct Subscription {
   bool removed = false;
   std::uint64_t epoch = 0;  // the highest one that was noted
   bool confirmed = false;   // each later event of its source is committed with a mark
-  // A sweep has given each source an origin. So one without is younger, or has lost it.
-  bool has_origins = false;
+  Origins origins = Origins::none;
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers

@@ -12,7 +12,7 @@ void Unlisted::on_read(const Registry& before, const Registry& after) {
   });
   for (Subscription& one : all_) {
     one.sweep_from.emplace();
-    one.has_origins = false;  // they may be lost too
+    if (one.origins == Origins::all) one.origins = Origins::outdated;  // they may be lost too
   }
   lost_ = all_.size();
 }
@@ -31,6 +31,7 @@ void Unlisted::declare_lost(Registry& registry) const {
       continue;
     Subscription& added = *registry.find_live(one.receiver, one.source);
     added.since_ms = one.since_ms;
+    added.sweeps = std::max(added.sweeps, one.sweeps + 1);
     added.generation = one.generation;
     added.paused = one.paused;
   }

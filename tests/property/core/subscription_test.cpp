@@ -243,7 +243,7 @@ TEST(SubscriptionOrigin, TellsALossFromWhatWasNeverWanted) {
   EXPECT_EQ(plan_for(2).revision, 3);
 }
 
-TEST(SubscriptionOrigin, AProvisionalOneShowsALossButPromisesNoNotice) {
+TEST(SubscriptionOrigin, AProvisionalOneShowsWhatWasRemovedWithoutAMark) {
   using enum SubscriptionSpec::After;
   const auto plan_for = [](const Origin& origin, const Mark& mark) {
     const Subscription subscription{.spec = {.after = oldest, .on_notice = "note"}};
@@ -257,8 +257,7 @@ TEST(SubscriptionOrigin, AProvisionalOneShowsALossButPromisesNoNotice) {
   EXPECT_EQ(plan_for({"", 5, oldest, true}, trimmed).origin, final_origin);
   EXPECT_EQ(plan_for({"", 2, now, true}, trimmed).origin, final_origin);
   const Mark erased{.intact = 5, .erased = 5};
-  EXPECT_EQ(plan_for({"", 4, oldest, true}, erased).origin, final_origin);
-  EXPECT_EQ(plan_for({"", 4, oldest}, erased).notice, "erased");
+  EXPECT_EQ(plan_for({"", 2, oldest, true}, erased).notice, "erased");
 }
 
 TEST(SubscriptionOrigin, AProvisionalOneMovesPastAnEraseThatNeedsNoNotice) {
@@ -311,7 +310,7 @@ TEST(SubscriptionRegistry, OriginsCountFromTheEndOfASweepUntilTheReceiversChange
   Registry registry;
   const auto has_origins_with = [&registry](const SubscriptionSpec& spec) {
     EXPECT_TRUE(registry.declare("copy", "room", spec, 5));
-    return Registry::decode(registry.encode()).value().all().at(0).has_origins;
+    return Registry::decode(registry.encode()).value().all().at(0).origins == Origins::all;
   };
   EXPECT_FALSE(has_origins_with({.method = "record"}));
   registry.find_live("copy", "room")->end_sweep();
@@ -327,8 +326,8 @@ TEST(SubscriptionRegistry, AnOlderMemberEndsTheSearchForNowOnceHostsMayHaveStart
     ASSERT_TRUE(registry.declare(receiver, "room", {.after = SubscriptionSpec::After::now}, 5));
   registry.find_live("started", "room")->confirmed = true;
   registry.note_older_member();
-  EXPECT_TRUE(registry.find("started", "room")->has_origins);
-  EXPECT_FALSE(registry.find("waiting", "room")->has_origins);
+  EXPECT_EQ(registry.find("started", "room")->origins, Origins::all);
+  EXPECT_EQ(registry.find("waiting", "room")->origins, Origins::none);
 }
 
 TEST(SubscriptionUnlisted, TellsARemovalFromALostDeployment) {
@@ -344,9 +343,13 @@ TEST(SubscriptionUnlisted, TellsARemovalFromALostDeployment) {
   EXPECT_FALSE(unlisted.has("copy", "room"));
   unlisted.on_read(second, removed);
   ASSERT_TRUE(unlisted.has("copy", "room"));
-  EXPECT_FALSE(unlisted.all().at(0).has_origins);
-  unlisted.declare_lost(removed);
-  EXPECT_EQ(removed, second);
+  EXPECT_NE(unlisted.all().at(0).origins, Origins::all);
+  Registry empty;
+  for (Registry* const stored : {&removed, &empty}) {
+    unlisted.declare_lost(*stored);
+    ASSERT_NE(stored->find_live("copy", "room"), nullptr);
+    EXPECT_GT(stored->all().at(0).sweeps, second.all().at(0).sweeps);
+  }
 }
 
 TEST(SubscriptionRegistry, OnlyAnEpochThatWasLeftOutCallsForASweep) {
