@@ -4,6 +4,7 @@ import pytest
 import shardbus
 from archives import add_and_remove, archive, await_kept, kept, operate
 from cluster import PATIENT, Cluster
+from pairs import expect_refusal
 from postgres import Postgres
 from rooms import TIMEOUT, Brief, post, revisions, serving
 from waiting import wait_until
@@ -129,8 +130,7 @@ def test_with_a_damaged_list_a_subscriber_starts_only_once_all_members_mark(post
         cluster.wait(types=["brief"])
         other.pause()
         try:
-            with pytest.raises(shardbus.NotReady):
-                shardbus.Worker(node.address, [late]).start(4)
+            expect_refusal(node, late, "the subscription of late to brief")
         finally:
             other.resume()
         cluster.worker(node, [late])

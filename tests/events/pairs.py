@@ -9,6 +9,18 @@ from rooms import TIMEOUT, Brief, Room, post
 from waiting import wait_until
 
 
+def expect_refusal(node, subscriber, reason):
+    """The worker keeps trying, and the first answers may have no reason yet."""
+    worker = shardbus.Worker(node.address, [subscriber])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        started = pool.submit(worker.start, TIMEOUT)
+        wait_until(lambda: started.done() or reason in str(worker.link.session.rejection),
+                   f"it is refused with: {reason}", TIMEOUT)
+        worker.link.stop_waiting()
+    worker.stop()
+    assert isinstance(started.exception(), shardbus.NotReady)
+
+
 class Database:
     """The test sets its clock, and can hold back or refuse the lease of a reserved type."""
 
@@ -74,15 +86,7 @@ class Pair:
         return worker
 
     def expect_refusal(self, subscriber, reason, node=None):
-        """The worker keeps trying, and the first answers may have no reason yet."""
-        worker = shardbus.Worker((node or self.node).address, [subscriber])
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            started = pool.submit(worker.start, TIMEOUT)
-            wait_until(lambda: started.done() or reason in str(worker.link.session.rejection),
-                       f"it is refused with: {reason}", TIMEOUT)
-            worker.link.stop_waiting()
-        worker.stop()
-        assert isinstance(started.exception(), shardbus.NotReady)
+        expect_refusal(node or self.node, subscriber, reason)
 
     def add_database(self):
         postgres = self.first.postgres

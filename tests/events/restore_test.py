@@ -49,6 +49,15 @@ class Split:
         ctl_json("--timeout", f"{TIMEOUT}s", "store", "restore", self.file,
                  "--store", self.urls["first"], "--database", name)
 
+    def dump(self, name):
+        command = [program("pg_dump"), "--inserts", "--schema=shardbus", self.urls[name]]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+    def load(self, name, dump):
+        self.postgres.drop_schema(self.urls[name])
+        subprocess.run([program("psql"), "-qv", "ON_ERROR_STOP=1", self.urls[name]], input=dump,
+                       text=True, capture_output=True, check=True)
+
 
 @pytest.fixture(name="split")
 def fixture_split(postgres, tmp_path, monkeypatch):
@@ -170,6 +179,29 @@ def test_a_receiver_that_goes_back_to_before_its_first_event_is_told_of_an_erase
     wait_until(lambda: revisions(room, after="oldest") == [4], "the events are erased")
     split.restore("second")
     await_kept(node, "late", "a", ["(erased 3)", 4])
+
+
+@pytest.mark.parametrize("kind", ["backup", pytest.param("dump", marks=pytest.mark.full)])
+def test_a_source_that_goes_back_to_before_its_subscription_owes_no_earlier_events(split, kind):
+    node, late = split.node, archive("late", "brief", after="now", on_notice="note")
+    for name in ("idle", "written"):
+        post(node.client.entity("brief", name), 1, 2)
+    split.move("brief")
+    split.back_up()
+    dump = split.dump("second")
+    split.host(late)
+    operate(node, "wait", "late", "brief")
+    if kind == "backup":
+        split.restore("second")
+    else:
+        assert node.stop() == 0
+        split.load("second", dump)
+        ctl_json("store", "accept", "--store", split.urls["second"])
+        node.start()
+        split.host(Brief, late)
+    post_once(node.client.entity("brief", "written"), "3")
+    operate(node, "wait", "late", "brief")
+    assert [kept(node, "late", name) for name in ("idle", "written")] == [[], ["3"]]
 
 
 def test_a_receiver_that_goes_back_to_the_start_of_a_replay_notices_later_losses(split):
@@ -342,17 +374,14 @@ def test_a_dump_that_is_loaded_while_no_node_runs_is_noticed(split, restored, lo
                                                              expected):
     node, url = split.node, split.urls["second"]
     split.move(restored)
-    dump = subprocess.run([program("pg_dump"), "--inserts", "--schema=shardbus", url],
-                          capture_output=True, text=True, check=True).stdout
+    dump = split.dump("second")
     if lowers_timeline:
         ctl_json("store", "accept", "--store", url)
     post(node.client.entity("room", "a"), 1)
     await_kept(node, "copy", "a", [1])
     await_row(node, "copy", state="running", sources=0)
     assert node.stop() == 0
-    split.postgres.drop_schema(url)
-    subprocess.run([program("psql"), "-qv", "ON_ERROR_STOP=1", url], input=dump, text=True,
-                   capture_output=True, check=True)
+    split.load("second", dump)
     node.start()
     split.host(Room, archive("copy", "room", on_notice="note"))
     operate(node, "wait", "copy", "room")

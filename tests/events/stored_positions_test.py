@@ -96,6 +96,9 @@ def test_a_restored_backup_knows_where_its_idle_sources_begin(tmp_path, postgres
     backup = back_up_idle_sources(tmp_path) if fresh else FIXTURE.with_name("origins-1.sbb")
     ctl_json("store", "restore", str(backup), "--store", url)
     with serving(url) as node:
+        with shardbus.Worker(node.address, [Recent]):
+            operate(node, "wait", "recent", "brief")
+            await_row(node, "recent", state="running", sources=0)
         order(node, "subscriptions", "remove", "recent", "brief", "--yes")
         post(node.client.entity("brief", "written"), 3, 4)
         with shardbus.Worker(node.address, [Recent]):

@@ -51,6 +51,27 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.uint(static_cast<std::uint64_t>(one.origins));
 }
 
+bool knows_all(const std::vector<DatabaseServer>& servers) {
+  return std::ranges::count(servers, 0U, &DatabaseServer::run) == 0;
+}
+
+std::map<std::uint64_t, std::uint64_t> read_by_database(wire::Cursor& in) {
+  std::map<std::uint64_t, std::uint64_t> values;
+  for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
+    const std::uint64_t database = in.uint();
+    values[database] = in.uint();
+  }
+  return values;
+}
+
+void write_by_database(wire::Writer& out, const std::map<std::uint64_t, std::uint64_t>& values) {
+  out.map(values.size());
+  for (const auto& [database, value] : values) {
+    out.uint(database);
+    out.uint(value);
+  }
+}
+
 }  // namespace
 
 std::string Subscription::receiver_of(const std::string& source_id) const {
@@ -66,6 +87,10 @@ void Subscription::begin_sweep() {
 void Subscription::end_sweep() {
   sweep_from.reset();
   origins = Origins::all;
+}
+
+void Subscription::doubt_origins() {
+  if (origins == Origins::all) origins = Origins::outdated;
 }
 
 // A restored registry has forgotten generations that cursors in other databases still have.
@@ -84,16 +109,17 @@ void Subscription::note_epoch(std::uint64_t granted) {
 Result<Registry> Registry::decode(std::string_view bytes) {
   Registry registry;
   wire::Cursor in(bytes);
-  wire::read_array(in, 2, [&] {
-    wire::read_list(in, kSubscriptionsMax, registry.all_, [&](Subscription& one) {
-      one.number = static_cast<std::uint32_t>(registry.all_.size());
-      read_subscription(in, one);
-    });
-    for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
-      const std::uint64_t database = in.uint();
-      registry.runs_[database] = in.uint();
-    }
+  const std::uint32_t elements = in.array();
+  if (elements < 2) in.fail();
+  wire::read_list(in, kSubscriptionsMax, registry.all_, [&](Subscription& one) {
+    one.number = static_cast<std::uint32_t>(registry.all_.size());
+    read_subscription(in, one);
   });
+  registry.runs_ = read_by_database(in);
+  if (elements > 2) {
+    registry.timelines_ = read_by_database(in);
+    in.skip(elements - 3);
+  }
   if (in.ok() && in.remaining() == 0) return registry;
   return Status(Errc::store_corrupt,
                 "the stored list of subscriptions is unreadable; restore it from a backup");
@@ -102,14 +128,11 @@ Result<Registry> Registry::decode(std::string_view bytes) {
 std::string Registry::encode() const {
   std::string bytes;
   wire::Writer out(bytes);
-  out.array(2);
+  out.array(3);
   out.array(all_.size());
   for (const Subscription& one : all_) write_subscription(out, one);
-  out.map(runs_.size());
-  for (const auto& [database, run] : runs_) {
-    out.uint(database);
-    out.uint(run);
-  }
+  write_by_database(out, runs_);
+  write_by_database(out, timelines_);
   return bytes;
 }
 
@@ -152,13 +175,28 @@ Status Registry::declare(const std::string& receiver, const std::string& source,
 
 void Registry::note_servers(const std::vector<DatabaseServer>& servers) {
   if (all_.empty()) return;
-  // A database that has gone may have been restored before its shards were moved away.
-  const bool knows_all = std::ranges::count(servers, 0U, &DatabaseServer::run) == 0;
-  auto runs = knows_all ? decltype(runs_)() : runs_;
-  for (const DatabaseServer& one : servers) {
-    if (one.run != 0) runs[one.database] = one.run;
+  const bool may_have_lost = has_diverged(servers);
+  const auto former_runs = runs_;
+  if (knows_all(servers)) {
+    runs_.clear();
+    timelines_.clear();
   }
-  if (std::exchange(runs_, runs) != runs) sweep_all();
+  for (const DatabaseServer& one : servers) {
+    if (one.run == 0) continue;
+    runs_[one.database] = one.run;
+    timelines_[one.database] = one.timeline;
+  }
+  if (may_have_lost) std::ranges::for_each(all_, &Subscription::doubt_origins);
+  if (may_have_lost || runs_ != former_runs) sweep_all();
+}
+
+// A database that has gone may have been restored before its shards were moved away.
+bool Registry::has_diverged(const std::vector<DatabaseServer>& servers) const {
+  return std::ranges::any_of(timelines_, [&servers](const auto& noted) {
+    const auto found = std::ranges::find(servers, noted.first, &DatabaseServer::database);
+    if (found == servers.end()) return knows_all(servers);
+    return found->run != 0 && found->timeline != noted.second;
+  });
 }
 
 // That member may trim a source before the first sweep has found where `now` is in it.

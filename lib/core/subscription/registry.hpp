@@ -11,7 +11,7 @@ namespace shardbus::subscription {
 enum class Origins : std::uint8_t {
   none,      // the first sweep has not ended
   all,       // so a source without one is younger, or has lost it
-  outdated,  // the receivers or `after` have changed
+  outdated,  // the receivers or `after` have changed, or a database has lost commits
 };
 
 struct Subscription {
@@ -22,6 +22,8 @@ struct Subscription {
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
   void begin_sweep();
   void end_sweep();
+  // For when a database may have lost some.
+  void doubt_origins();
   void replay(std::int64_t now_ms);
   // For each lease of the source's first shard. If an epoch was left out, its holder may not have
   // known the subscription, and so may have written events without marks.
@@ -65,6 +67,8 @@ class Registry {
   // One of several databases may lose commits alone, even while no node runs. Whatever can do that
   // changes the run of its server, so another run calls for sweeps.
   void note_servers(const std::vector<DatabaseServer>& servers);
+  // Whether a database has another timeline than was noted, or is gone. It may have lost origins.
+  [[nodiscard]] bool has_diverged(const std::vector<DatabaseServer>& servers) const;
   // For a member that writes without marks. No sweep ends while there is one.
   void note_older_member();
   void sweep_all();
@@ -72,7 +76,7 @@ class Registry {
 
  private:
   std::vector<Subscription> all_;
-  std::map<std::uint64_t, std::uint64_t> runs_;  // of the servers, by database
+  std::map<std::uint64_t, std::uint64_t> runs_, timelines_;  // of the servers, by database
 };
 
 }  // namespace shardbus::subscription

@@ -12,7 +12,7 @@ void Unlisted::on_read(const Registry& before, const Registry& after) {
   });
   for (Subscription& one : all_) {
     one.sweep_from.emplace();
-    if (one.origins == Origins::all) one.origins = Origins::outdated;  // they may be lost too
+    one.doubt_origins();
   }
   lost_ = all_.size();
 }

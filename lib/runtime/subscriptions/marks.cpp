@@ -31,7 +31,7 @@ void Marks::ensure_origin(Record& record, const Subscription& subscription) {
   if (after == SubscriptionSpec::After::zero) return;
   const Origin* const known = origin(record, subscription);
   if (known != nullptr && (!known->provisional || known->after == after)) return;
-  const std::uint64_t revision = subscription.origins == Origins::all ? 0 : record.stored.revision;
+  const std::uint64_t revision = keeper_.trusts_origins(subscription) ? 0 : record.stored.revision;
   set_origin(record, subscription, {.revision = revision, .after = after, .provisional = true});
 }
 

@@ -1,14 +1,14 @@
 // The stored side of a source: its marks, and the events that they keep from being trimmed.
 #pragma once
 
-#include "runtime/subscriptions/parts.hpp"
+#include "runtime/subscriptions/registry_keeper.hpp"
 
 namespace shardbus::subscription {
 
 // Every change joins the entity's next write, so a mark is never committed later than its events.
 class Marks {
  public:
-  explicit Marks(const Parts& parts) : parts_(parts) {}
+  Marks(const Parts& parts, const RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
 
   // Before the revision grows.
   void ensure(Record& record, const Subscription& subscription);
@@ -39,6 +39,7 @@ class Marks {
   void trim(Record& record, std::uint64_t revision);
 
   const Parts& parts_;
+  const RegistryKeeper& keeper_;
 };
 
 }  // namespace shardbus::subscription

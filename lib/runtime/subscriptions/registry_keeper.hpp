@@ -42,6 +42,11 @@ class RegistryKeeper {
   [[nodiscard]] const Unlisted& unlisted() const { return unlisted_; }
   // Whether the sources on this node mark their events for it.
   [[nodiscard]] bool marks(const Key& key) const;
+  // Whether a source without an origin is younger than the subscription. This node may know of a
+  // restore before the registry does.
+  [[nodiscard]] bool trusts_origins(const Subscription& one) const {
+    return one.origins == Origins::all && !registry_.has_diverged(servers_);
+  }
   // Whether the stored one cannot be read until an operator repairs it.
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
   // Whether this node has something to store in the registry, which may call for a sweep.

@@ -294,7 +294,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   TimelineFence fence_;
   RegistryKeeper keeper_{parts_, fence_};
   Confirmations confirmations_{parts_, keeper_};
-  Marks marks_{parts_};
+  Marks marks_{parts_, keeper_};
   Cursors cursors_{parts_.table};
   SubscriptionAdmin admin_{parts_, keeper_, fence_};
   std::vector<Work> works_;  // as in the registry

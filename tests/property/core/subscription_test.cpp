@@ -320,6 +320,22 @@ TEST(SubscriptionRegistry, OriginsCountFromTheEndOfASweepUntilTheReceiversChange
   EXPECT_FALSE(has_origins_with({.method = "keep", .buckets = 2}));
 }
 
+TEST(SubscriptionRegistry, OriginsOutlastARestartOfADatabaseButNotItsRestore) {
+  const auto origins_after = [](const std::vector<DatabaseServer>& servers) {
+    Registry registry;
+    EXPECT_TRUE(registry.declare("copy", "room", {}, 5));
+    registry.note_servers({{1, 10, 100}, {2, 20, 200}});
+    registry.find_live("copy", "room")->end_sweep();
+    registry = Registry::decode(registry.encode()).value();
+    registry.note_servers(servers);
+    return registry.all().at(0).origins;
+  };
+  EXPECT_EQ(origins_after({{1, 10, 100}, {2, 20, 201}, {3, 30, 300}}), Origins::all);
+  EXPECT_EQ(origins_after({{1, 10, 100}, {}}), Origins::all);
+  EXPECT_EQ(origins_after({{1, 10, 100}, {2, 21, 201}}), Origins::outdated);
+  EXPECT_EQ(origins_after({}), Origins::outdated);
+}
+
 TEST(SubscriptionRegistry, AnOlderMemberEndsTheSearchForNowOnceHostsMayHaveStarted) {
   Registry registry;
   for (const std::string receiver : {"started", "waiting"})
