@@ -272,6 +272,11 @@ std::vector<Event> MemoryDatabase::events(const EntityKey& key, std::uint64_t af
 
 std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
   std::vector<BacklogRow> page;
+  if (query.leases) {
+    for (const auto& [shard, lease] : type_of(query.type).leases)
+      page.push_back({shard, {}, {}, {}, lease.epoch});
+    return page;
+  }
   if (query.every_entity) {
     const auto& all = type_of(query.type).entities;
     for (auto at = all.lower_bound(query.from_id); at != all.end() && page.size() < query.limit;

@@ -95,9 +95,13 @@ def test_events_that_were_trimmed_in_between_are_no_silent_gap(new_database):
         assert "history_expired" in node.ctl("subscriptions").stdout
 
 
-@pytest.mark.parametrize("after", ["now", "oldest"])
-def test_events_that_were_trimmed_before_a_first_delivery_are_no_silent_gap(new_database, after):
-    """`waiting` has a mark when 0.3.0 takes over, `idle` has none, and `born` does not exist."""
+def trimming(store):
+    return Mixed("--store", store, "--builtin-persistence", "events",
+                 "--builtin-snapshot-every", "2", "--builtin-keep-events", "0")
+
+
+def expired(node):
+    """The first missing revision of each source that has lost events."""
 
     def parked():
         (row,) = node.ctl_json("subscriptions")["subscriptions"]
@@ -105,12 +109,19 @@ def test_events_that_were_trimmed_before_a_first_delivery_are_no_silent_gap(new_
         return is_over and [{one["id"]: one["revision"] for one in row["failures"]
                              if one["notice"] == "expired"}]
 
-    with Mixed("--store", new_database(), "--builtin-persistence", "events",
-               "--builtin-snapshot-every", "2", "--builtin-keep-events", "0") as cluster:
+    wait_until(lambda: node.admin("confirm_subscription",
+                                  {"receiver": "recent", "source": "counter"}))
+    return wait_until(parked, "all sources are checked")[0]
+
+
+@pytest.mark.parametrize("after", ["now", "oldest"])
+def test_events_that_were_trimmed_before_a_first_delivery_are_no_silent_gap(new_database, after):
+    """`waiting` has a mark when 0.3.0 takes over, `idle` has none, and `born` does not exist."""
+    with trimming(new_database()) as cluster:
         node = cluster.add("new")
         add(node, 4 * ["idle", "waiting", "untouched"])
         with shardbus.Worker(node.address, [subscriber(after)]):
-            assert wait_until(parked, "all sources are checked") == [{}]
+            assert expired(node) == {}
         wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_receiver")
         add(node, ["waiting"])
         assert node.stop() == 0
@@ -120,10 +131,7 @@ def test_events_that_were_trimmed_before_a_first_delivery_are_no_silent_gap(new_
         node = cluster.add("newer")
         add(node, ["untouched"])
         cluster.worker(node, [subscriber(after)])
-        wait_until(lambda: node.admin("confirm_subscription",
-                                      {"receiver": "recent", "source": "counter"}))
-        assert wait_until(parked, "all sources are checked") == [
-            {"idle": 5, "waiting": 5, "born": 1}]
+        assert expired(node) == {"idle": 5, "waiting": 5, "born": 1}
         assert node.client.entity("recent", "untouched").ask("get") == [5]
         node.ctl_json("subscriptions", "skip", "--notice", "expired", "recent", "counter", "idle",
                       "5")
@@ -131,9 +139,32 @@ def test_events_that_were_trimmed_before_a_first_delivery_are_no_silent_gap(new_
         wait_until(lambda: node.client.entity("recent", "idle").ask("get") == [9])
 
 
+@pytest.mark.parametrize("after", ["now", "oldest"])
+@pytest.mark.parametrize("rolling", [False, True])
+def test_a_rollback_before_the_first_sweep_is_no_silent_gap(new_database, after, rolling):
+    """The source has no host when the subscription begins, so nothing has looked at its ids."""
+    with trimming(new_database()) as cluster:
+        node = cluster.add("first")
+        add(node, 4 * ["written", "untouched"])
+        assert node.stop() == 0
+        node = cluster.add("new", "--builtin-types=false")
+        with shardbus.Worker(node.address, [subscriber(after)]):
+            wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_source")
+        assert rolling or node.stop() == 0
+        old = cluster.add("old")
+        wait_until(lambda: old.ctl("ask", "counter", "other", "get").returncode == 0)
+        add(old, 4 * ["written", "born"])
+        assert not rolling or node.stop() == 0
+        assert old.stop() == 0
+        node = cluster.add("newer")
+        add(node, ["untouched", "written"])
+        cluster.worker(node, [subscriber(after)])
+        assert expired(node) == {"written": 1, "born": 1}
+        assert node.client.entity("recent", "untouched").ask("get") == [5]
+
+
 def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(new_database):
-    with Mixed("--store", new_database(), "--builtin-persistence", "events",
-               "--builtin-snapshot-every", "2", "--builtin-keep-events", "0") as cluster:
+    with trimming(new_database()) as cluster:
         node = cluster.add("new")
         add(node, "aaaa")
         with shardbus.Worker(node.address, [subscriber("now")]):

@@ -79,5 +79,9 @@ def operate(node, *words):
 def add_and_remove(node, subscriber):
     with shardbus.Worker(node.address, [subscriber]):
         operate(node, "wait", "late", "brief")
-    remove = ("subscriptions", "remove", "late", "brief", "--yes")
-    wait_until(lambda: node.ctl(*remove).returncode == 0, "it is removed", TIMEOUT)
+    remove(node)
+
+
+def remove(node):
+    words = ("subscriptions", "remove", "late", "brief", "--yes")
+    wait_until(lambda: node.ctl(*words).returncode == 0, "it is removed", TIMEOUT)

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 import shardbus
-from archives import Archived, archive, await_kept, await_row, broken, kept, operate
+from archives import Archived, add_and_remove, archive, await_kept, await_row, broken, kept, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
 from postgres import program
@@ -202,6 +202,19 @@ def test_a_source_that_goes_back_to_before_its_subscription_owes_no_earlier_even
     post_once(node.client.entity("brief", "written"), "3")
     operate(node, "wait", "late", "brief")
     assert [kept(node, "late", name) for name in ("idle", "written")] == [[], ["3"]]
+
+
+def test_a_restore_hides_no_loss_from_the_time_when_a_subscription_was_removed(split):
+    node, late = split.node, archive("late", "brief", after="now", on_notice="note")
+    post(node.client.entity("brief", "earlier"), 1, 2)
+    split.move("brief")
+    add_and_remove(node, late)
+    post(node.client.entity("brief", "born"), 1, 2)
+    split.back_up()
+    split.restore("second")
+    post_once(node.client.entity("brief", "born"), "3")
+    split.subscribe("late", "brief", after="now", on_notice="note")
+    assert [kept(node, "late", name) for name in ("earlier", "born")] == [[], ["(expired 2)", "3"]]
 
 
 def test_a_receiver_that_goes_back_to_the_start_of_a_replay_notices_later_losses(split):

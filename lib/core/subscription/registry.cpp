@@ -6,7 +6,34 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kRequiredElements = 14, kSubscriptionElements = 16;
+constexpr std::uint32_t kRequiredElements = 14, kSubscriptionElements = 18;
+constexpr std::uint32_t kFormerRoutesMax = 64;
+
+std::uint64_t route_of(const SubscriptionSpec& spec) {
+  return fnv1a64(std::to_string(spec.buckets) + (spec.to ? " " + *spec.to : ""));
+}
+
+Start read_start(wire::Cursor& in) {
+  Start start;
+  wire::read_array(in, 2, [&] {
+    for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
+      const auto shard = in.narrow<std::uint32_t>();
+      start.add(shard, in.uint(UINT64_MAX));
+    }
+    if (in.boolean()) start.note_unknown_holder();
+  });
+  return start;
+}
+
+void write_start(wire::Writer& out, const Start& start) {
+  out.array(2);
+  out.map(start.epochs().size());
+  for (const auto& [shard, epoch] : start.epochs()) {
+    out.uint(shard);
+    out.uint(epoch);
+  }
+  out.boolean(start.has_unknown_holder());
+}
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
   const std::uint32_t elements = in.array();
@@ -26,8 +53,12 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.removed = in.boolean();
   one.epoch = in.uint(UINT64_MAX);
   one.confirmed = elements > kRequiredElements && in.boolean();
+  one.has_origins = elements > kRequiredElements + 1 && in.uint(2) == 1;
+  if (elements == kSubscriptionElements - 1) in.fail();
   if (elements < kSubscriptionElements) return;
-  one.origins = static_cast<Origins>(in.uint(2));
+  if (!in.take_nil()) one.start = read_start(in);
+  wire::read_list(in, kFormerRoutesMax, one.former_routes,
+                  [&in](std::uint64_t& route) { route = in.uint(UINT64_MAX); });
   in.skip(elements - kSubscriptionElements);
 }
 
@@ -48,7 +79,10 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.boolean(one.removed);
   out.uint(one.epoch);
   out.boolean(one.confirmed);
-  out.uint(static_cast<std::uint64_t>(one.origins));
+  out.uint(one.has_origins ? 1 : 0);
+  one.start ? write_start(out, *one.start) : out.nil();
+  out.array(one.former_routes.size());
+  for (const std::uint64_t route : one.former_routes) out.uint(route);
 }
 
 bool knows_all(const std::vector<DatabaseServer>& servers) {
@@ -84,13 +118,18 @@ void Subscription::begin_sweep() {
   sweep_from.emplace();
 }
 
-void Subscription::end_sweep() {
-  sweep_from.reset();
-  origins = Origins::all;
+void Subscription::doubt_origins() {
+  has_origins = false;
+  former_routes.clear();
 }
 
-void Subscription::doubt_origins() {
-  if (origins == Origins::all) origins = Origins::outdated;
+// A source has one origin for each receiver, and another `after` replaces a provisional one.
+void Subscription::change_origins(const SubscriptionSpec& next) {
+  if (next.after != spec.after) doubt_origins();
+  if (has_origins) former_routes.push_back(route_of(spec));
+  has_origins = std::erase(former_routes, route_of(next)) > 0;
+  if (former_routes.size() > kFormerRoutesMax) former_routes.erase(former_routes.begin());
+  start.reset();
 }
 
 // A restored registry has forgotten generations that cursors in other databases still have.
@@ -103,6 +142,7 @@ void Subscription::replay(std::int64_t now_ms) {
 // A new subscription has no epoch, and sweeps anyway. A former owner may still note an old one.
 void Subscription::note_epoch(std::uint64_t granted) {
   if (epoch != 0 && granted > epoch + 1) begin_sweep();
+  if (start && granted > std::max(epoch, start->epoch_of(0)) + 1) start->note_unknown_holder();
   epoch = std::max(epoch, granted);
 }
 
@@ -167,10 +207,24 @@ Status Registry::declare(const std::string& receiver, const std::string& source,
   }
   const bool moves_origins =
       one.spec.to != spec.to || one.spec.buckets != spec.buckets || one.spec.after != spec.after;
-  if (moves_origins && known != nullptr) one.origins = Origins::outdated;
+  if (moves_origins) one.change_origins(spec);
   if (is_new || moves_origins) one.begin_sweep();
   one.spec = spec;
   return {};
+}
+
+bool Registry::needs_start(const Subscription& one) const {
+  return one.spec.after != SubscriptionSpec::After::zero && (!one.has_origins || !runs_.empty());
+}
+
+bool Registry::lacks_start(const Subscription& one) const {
+  return !one.start && needs_start(one);
+}
+
+void Registry::end_sweep(Subscription& one) const {
+  one.sweep_from.reset();
+  one.has_origins = true;
+  if (!needs_start(one)) one.start.reset();
 }
 
 void Registry::note_servers(const std::vector<DatabaseServer>& servers) {
@@ -199,15 +253,11 @@ bool Registry::has_diverged(const std::vector<DatabaseServer>& servers) const {
   });
 }
 
-// That member may trim a source before the first sweep has found where `now` is in it.
 void Registry::note_older_member() {
   bool has_swept = false;
   for (Subscription& one : all_) {
-    if (one.removed) continue;
-    has_swept = has_swept || one.sweep_from != "";
-    const bool seeks_now =
-        one.origins == Origins::none && one.spec.after == SubscriptionSpec::After::now;
-    if (seeks_now && one.confirmed) one.origins = Origins::all;
+    if (one.start) one.start->note_unknown_holder();
+    has_swept = has_swept || (!one.removed && one.sweep_from != "");
   }
   if (has_swept) sweep_all();
 }

@@ -4,15 +4,9 @@
 #include <map>
 
 #include "base/model/subscription.hpp"
+#include "core/subscription/start.hpp"
 
 namespace shardbus::subscription {
-
-// Which sources a sweep has given an origin for their present receivers.
-enum class Origins : std::uint8_t {
-  none,      // the first sweep has not ended
-  all,       // so a source without one is younger, or has lost it
-  outdated,  // the receivers or `after` have changed, or a database has lost commits
-};
 
 struct Subscription {
   // The entity that gets the events of this one.
@@ -21,9 +15,10 @@ struct Subscription {
   [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
   void begin_sweep();
-  void end_sweep();
   // For when a database may have lost some.
   void doubt_origins();
+  // For a `next` whose sources begin elsewhere, or have other receivers.
+  void change_origins(const SubscriptionSpec& next);
   void replay(std::int64_t now_ms);
   // For each lease of the source's first shard. If an epoch was left out, its holder may not have
   // known the subscription, and so may have written events without marks.
@@ -42,7 +37,12 @@ struct Subscription {
   bool removed = false;
   std::uint64_t epoch = 0;  // the highest one that was noted
   bool confirmed = false;   // each later event of its source is committed with a mark
-  Origins origins = Origins::none;
+  // A sweep has given each source an origin for its present receiver. So one without an origin is
+  // younger than that.
+  bool has_origins = false;
+  // While that is not certain, this tells the younger sources apart. `after=0` needs none.
+  std::optional<Start> start{};
+  std::vector<std::uint64_t> former_routes{};  // hashes of `to` and `buckets` that have origins
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers
@@ -64,6 +64,9 @@ class Registry {
   // Errors: exhausted.
   Status declare(const std::string& receiver, const std::string& source,
                  const SubscriptionSpec& spec, std::int64_t now_ms);
+  void end_sweep(Subscription& one) const;
+  // Whether it needs a Start and has none.
+  [[nodiscard]] bool lacks_start(const Subscription& one) const;
   // One of several databases may lose commits alone, even while no node runs. Whatever can do that
   // changes the run of its server, so another run calls for sweeps.
   void note_servers(const std::vector<DatabaseServer>& servers);
@@ -75,6 +78,9 @@ class Registry {
   friend bool operator==(const Registry&, const Registry&) = default;
 
  private:
+  // Only one of several databases can lose origins while the registry remembers their sweep.
+  [[nodiscard]] bool needs_start(const Subscription& one) const;
+
   std::vector<Subscription> all_;
   std::map<std::uint64_t, std::uint64_t> runs_, timelines_;  // of the servers, by database
 };

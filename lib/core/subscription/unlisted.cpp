@@ -34,6 +34,7 @@ void Unlisted::declare_lost(Registry& registry) const {
     added.sweeps = std::max(added.sweeps, one.sweeps + 1);
     added.generation = one.generation;
     added.paused = one.paused;
+    added.start = one.start;
   }
 }
 

@@ -111,6 +111,7 @@ struct Record : std::enable_shared_from_this<Record> {
   Recovery stored;
   std::uint32_t version = 0;  // the newest that an activation has to read
   std::uint64_t committed_revision = 0;
+  std::uint64_t epoch = 0;         // of the last change of the revision, if it stores events
   std::uint64_t activation = 0;    // the latest; see ActivationName
   std::uint64_t release = 0;       // of that activation's host
   std::uint32_t write = kNoWrite;  // index in the shard's open batch

@@ -200,6 +200,7 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
   record.shed = false;
   wake(record);
   if (std::exchange(record.loaded, true)) return;  // the rest is newer in memory
+  record.epoch = stored.epoch;
   if (!stored.view.empty()) record.view = std::make_unique<std::string>(std::move(stored.view));
   if (!stored.operations.empty()) parts_.table.history(record, stored.operations);
   parts_.outbox.restore(record, std::move(stored.outbox));

@@ -32,8 +32,13 @@ bool Confirmations::is_confirmed(const Key& key) const {
   return stored != nullptr && !stored->removed && stored->confirmed;
 }
 
+bool Confirmations::is_complete(const Key& key) const {
+  const Registry& registry = keeper_.registry();
+  return is_confirmed(key) && !registry.lacks_start(*registry.find(key.first, key.second));
+}
+
 void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
-  if (is_confirmed(key)) return;
+  if (is_complete(key)) return;
   const Time until = parts_.context.now + kHostPatience;
   AttemptPtr& attempt = attempts_[key];
   if (attempt == nullptr) attempt = std::make_shared<Attempt>(Attempt{key, spec, until});
@@ -78,7 +83,7 @@ void Confirmations::step() {
   std::erase_if(attempts_, [this](const auto& entry) {
     const auto& [key, attempt] = entry;
     const bool is_forgotten = attempt->wanted_until + kRemembered <= parts_.context.now;
-    return is_confirmed(key) || (is_forgotten && !attempt->busy && !hosted_.contains(key));
+    return is_complete(key) || (is_forgotten && !attempt->busy && !hosted_.contains(key));
   });
   for (const auto& [key, attempt] : attempts_) {
     if (next_round(*attempt) > parts_.context.now) continue;
@@ -125,7 +130,7 @@ void Confirmations::on_unread(const AttemptPtr& attempt, const Status& error) {
 
 void Confirmations::on_read(const AttemptPtr& attempt) {
   attempt->is_marked = false;
-  if (is_confirmed(attempt->key)) return end_round(*attempt, {});
+  if (is_complete(attempt->key)) return end_round(*attempt, {});
   if (parts_.context.joining)
     return end_round(*attempt, {Errc::not_ready, "this node has not joined its cluster"});
   if (parts_.context.has_member_before_0_4) {
@@ -152,17 +157,41 @@ void Confirmations::declare(const AttemptPtr& attempt) {
 void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& stored) {
   const auto declaration = declaration_of(stored, keeper_.timeline());
   if (std::exchange(attempt->counted_for, declaration) != declaration) attempt->census = {};
-  auto confirm = [this, attempt, declaration](Registry& registry, std::int64_t /*now_ms*/) {
-    Subscription* const one = registry.find_live(attempt->key.first, attempt->key.second);
-    if (one != nullptr && declaration_of(*one, keeper_.timeline()) == declaration)
-      one->confirmed = true;
-    return Status();
-  };
-  auto counted = [this, attempt, confirm](const Status& known) {
+  const bool lacks_start = keeper_.registry().lacks_start(stored);
+  auto counted = [this, attempt, lacks_start](const Status& known) {
     if (!known) return end_round(*attempt, known);
-    keeper_.store(confirm, [this, attempt](const Status& noted) { end_round(*attempt, noted); });
+    lacks_start ? read_start(attempt) : confirm(attempt, std::nullopt);
   };
   attempt->census.take(parts_, LeaseCensus::Of::sources_if_any, stored.source, std::move(counted));
+}
+
+// The census cannot supply the epochs, because the source may have no host.
+void Confirmations::read_start(const AttemptPtr& attempt) {
+  auto read = [this, attempt](const Result<std::vector<BacklogRow>>& leases) {
+    if (!leases) return end_round(*attempt, leases.error());
+    Start start;
+    for (const BacklogRow& lease : *leases)
+      start.add(static_cast<std::uint32_t>(lease.due_ms), lease.revision);
+    confirm(attempt, std::move(start));
+  };
+  dynamic_cast<BacklogReader&>(parts_.link.store())
+      .read_backlog({.type = attempt->key.second, .limit = UINT32_MAX, .leases = true},
+                    parts_.link.completions()->into_pass(std::move(read)));
+}
+
+void Confirmations::confirm(const AttemptPtr& attempt, std::optional<Start> start) {
+  auto edit = [this, attempt, start = std::move(start)](Registry& registry,
+                                                        std::int64_t /*now_ms*/) {
+    Subscription* const one = registry.find_live(attempt->key.first, attempt->key.second);
+    if (one == nullptr || declaration_of(*one, keeper_.timeline()) != attempt->counted_for ||
+        parts_.context.has_member_before_0_4)
+      return Status();
+    one->confirmed = true;
+    if (registry.lacks_start(*one)) one->start = start;
+    return Status();
+  };
+  keeper_.store(std::move(edit),
+                [this, attempt](const Status& noted) { end_round(*attempt, noted); });
 }
 
 void Confirmations::end_round(Attempt& attempt, const Status& outcome) const {

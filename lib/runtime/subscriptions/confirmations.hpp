@@ -12,6 +12,9 @@ namespace shardbus::subscription {
 //
 // Until then, events may be trimmed. Only `after=0` reports that as a gap, so only its hosts start
 // without a confirmation if that takes long.
+//
+// The subscription's Start is stored with it. One that needs another Start later, as for new
+// receivers, takes the same steps while its hosts run.
 class Confirmations {
  public:
   Confirmations(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
@@ -32,12 +35,15 @@ class Confirmations {
   using AttemptPtr = std::shared_ptr<Attempt>;
 
   [[nodiscard]] bool is_confirmed(const Key& key) const;
+  [[nodiscard]] bool is_complete(const Key& key) const;
   void want(const Key& key, const SubscriptionSpec& spec);
   [[nodiscard]] Time next_round(const Attempt& attempt) const;
   void on_unread(const AttemptPtr& attempt, const Status& error);
   void on_read(const AttemptPtr& attempt);
   void declare(const AttemptPtr& attempt);
   void take_census(const AttemptPtr& attempt, const Subscription& stored);
+  void read_start(const AttemptPtr& attempt);
+  void confirm(const AttemptPtr& attempt, std::optional<Start> start);
   void end_round(Attempt& attempt, const Status& outcome) const;
 
   const Parts& parts_;

@@ -9,7 +9,28 @@ std::string origin_name(const Record& record, const Subscription& subscription) 
   return Origin::name_for(subscription.receiver, subscription.receiver_of(record.id));
 }
 
+bool lacks_origin(Record& record, const Subscription& subscription) {
+  const Origin* const known = Marks::origin(record, subscription);
+  return known == nullptr || (known->provisional && known->after != subscription.spec.after);
+}
+
 }  // namespace
+
+// A removed subscription may return. Until a write's epoch shows that it came after the start, only
+// an origin can.
+void Marks::before_change(Record& record) {
+  for (const auto* const list : {&keeper_.registry().all(), &keeper_.unlisted().all()}) {
+    for (const Subscription& one : *list) {
+      if (one.source != record.shard.type()) continue;
+      if (!one.removed) {
+        ensure(record, one);
+      } else if (one.start && !one.start->precedes(record.shard.epoch)) {
+        ensure_origin(record, one);
+      }
+    }
+  }
+  record.epoch = record.shard.epoch;
+}
 
 // Once a sweep is over, a source without a mark has delivered everything.
 void Marks::ensure(Record& record, const Subscription& subscription) {
@@ -28,11 +49,22 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
 // the first delivery, only an origin shows whether the receiver was owed those events.
 void Marks::ensure_origin(Record& record, const Subscription& subscription) {
   const SubscriptionSpec::After after = subscription.spec.after;
-  if (after == SubscriptionSpec::After::zero) return;
-  const Origin* const known = origin(record, subscription);
-  if (known != nullptr && (!known->provisional || known->after == after)) return;
-  const std::uint64_t revision = keeper_.trusts_origins(subscription) ? 0 : record.stored.revision;
+  if (after == SubscriptionSpec::After::zero || !lacks_origin(record, subscription)) return;
+  const std::optional<Start>& start = subscription.start;
+  const bool is_younger =
+      keeper_.trusts_origins(subscription) ||
+      (start && start->precedes_write(record.epoch, record.shard.number, record.shard.epoch));
+  const std::uint64_t revision = is_younger ? 0 : record.stored.revision;
   set_origin(record, subscription, {.revision = revision, .after = after, .provisional = true});
+}
+
+// Events that are spared for another subscription could be trimmed before the sweep comes.
+void Marks::spare_for_oldest(Record& record) {
+  for (const Subscription& one : keeper_.registry().all()) {
+    if (one.sweep_from && !one.removed && one.spec.after == SubscriptionSpec::After::oldest &&
+        one.source == record.shard.type() && lacks_origin(record, one))
+      ensure(record, one);
+  }
 }
 
 void Marks::doubt(Record& record, const Subscription& subscription) {
@@ -136,7 +168,8 @@ std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted) {
 // One mark past its limit costs the others nothing, so all take what the strictest allows.
 std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted, std::int64_t now_ms) {
   if (wanted == 0) return 0;
-  std::vector<EntityPositions::Marked>& marks = EntityPositions::of(record).marks;
+  spare_for_oldest(record);
+  std::list<EntityPositions::Marked>& marks = EntityPositions::of(record).marks;
   std::uint64_t allowed = wanted;
   for (const auto& one : marks) allowed = std::min(allowed, one.mark.trim_limit(wanted, now_ms));
   const store::State& state = record.stored.state;

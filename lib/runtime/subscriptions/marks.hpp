@@ -10,8 +10,6 @@ class Marks {
  public:
   Marks(const Parts& parts, const RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
 
-  // Before the revision grows.
-  void ensure(Record& record, const Subscription& subscription);
   // Has the source ask its receiver what it lacks.
   void doubt(Record& record, const Subscription& subscription);
   // Null if the source has none for its present receiver.
@@ -29,11 +27,14 @@ class Marks {
   bool resume_trimming(Record& record, std::string_view receiver);
 
   // See SubscriptionPort.
+  void before_change(Record& record);
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted);
   void on_purged(Record& record);
 
  private:
+  void ensure(Record& record, const Subscription& subscription);
   void ensure_origin(Record& record, const Subscription& subscription);
+  void spare_for_oldest(Record& record);
   // `now_ms` decides which marks are too old to spare anything.
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted, std::int64_t now_ms);
   void trim(Record& record, std::uint64_t revision);

@@ -1,6 +1,8 @@
 // What the classes of this folder use of the node, and what they keep for each entity.
 #pragma once
 
+#include <list>
+
 #include "core/subscription/delivery_plan.hpp"
 #include "runtime/durable/loader.hpp"
 
@@ -66,7 +68,7 @@ class EntityPositions final : public runtime::RecordPositions {
   static Marked* find(Record& record, std::string_view receiver);
   [[nodiscard]] bool is_sending() const override;
 
-  std::vector<Marked> marks;
+  std::list<Marked> marks;  // trimming may add one while another is in use
   std::vector<Origin> origins;
   std::map<std::string, Received, std::less<>> cursors;  // by cursor_name
 };

@@ -45,7 +45,7 @@ class RegistryKeeper {
   // Whether a source without an origin is younger than the subscription. This node may know of a
   // restore before the registry does.
   [[nodiscard]] bool trusts_origins(const Subscription& one) const {
-    return one.origins == Origins::all && !registry_.has_diverged(servers_);
+    return one.has_origins && !registry_.has_diverged(servers_);
   }
   // Whether the stored one cannot be read until an operator repairs it.
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }

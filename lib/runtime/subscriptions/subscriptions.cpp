@@ -48,13 +48,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
     return {};
   }
 
-  void before_change(Record& record) override {
-    for (const auto* const list : {&keeper_.registry().all(), &keeper_.unlisted().all()}) {
-      for (const Subscription& one : *list) {
-        if (!one.removed && one.source == record.shard.type()) marks_.ensure(record, one);
-      }
-    }
-  }
+  void before_change(Record& record) override { marks_.before_change(record); }
   [[nodiscard]] bool sends(const std::string& source) const override {
     return std::ranges::any_of(works_, [&source](const Work& work) {
       return work.flow && !work.flow->is_suspended() && work.flow->subscription().source == source;

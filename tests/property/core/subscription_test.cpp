@@ -306,50 +306,10 @@ TEST(SubscriptionRegistry, AConfirmationIsStoredAndEndsWithTheSubscription) {
   EXPECT_FALSE(reread(registry).all().at(0).confirmed);
 }
 
-TEST(SubscriptionRegistry, OriginsCountFromTheEndOfASweepUntilTheReceiversChange) {
-  Registry registry;
-  const auto has_origins_with = [&registry](const SubscriptionSpec& spec) {
-    EXPECT_TRUE(registry.declare("copy", "room", spec, 5));
-    return Registry::decode(registry.encode()).value().all().at(0).origins == Origins::all;
-  };
-  EXPECT_FALSE(has_origins_with({.method = "record"}));
-  registry.find_live("copy", "room")->end_sweep();
-  registry.sweep_all();
-  registry.find_live("copy", "room")->removed = true;
-  EXPECT_TRUE(has_origins_with({.method = "keep"}));
-  EXPECT_FALSE(has_origins_with({.method = "keep", .buckets = 2}));
-}
-
-TEST(SubscriptionRegistry, OriginsOutlastARestartOfADatabaseButNotItsRestore) {
-  const auto origins_after = [](const std::vector<DatabaseServer>& servers) {
-    Registry registry;
-    EXPECT_TRUE(registry.declare("copy", "room", {}, 5));
-    registry.note_servers({{1, 10, 100}, {2, 20, 200}});
-    registry.find_live("copy", "room")->end_sweep();
-    registry = Registry::decode(registry.encode()).value();
-    registry.note_servers(servers);
-    return registry.all().at(0).origins;
-  };
-  EXPECT_EQ(origins_after({{1, 10, 100}, {2, 20, 201}, {3, 30, 300}}), Origins::all);
-  EXPECT_EQ(origins_after({{1, 10, 100}, {}}), Origins::all);
-  EXPECT_EQ(origins_after({{1, 10, 100}, {2, 21, 201}}), Origins::outdated);
-  EXPECT_EQ(origins_after({}), Origins::outdated);
-}
-
-TEST(SubscriptionRegistry, AnOlderMemberEndsTheSearchForNowOnceHostsMayHaveStarted) {
-  Registry registry;
-  for (const std::string receiver : {"started", "waiting"})
-    ASSERT_TRUE(registry.declare(receiver, "room", {.after = SubscriptionSpec::After::now}, 5));
-  registry.find_live("started", "room")->confirmed = true;
-  registry.note_older_member();
-  EXPECT_EQ(registry.find("started", "room")->origins, Origins::all);
-  EXPECT_EQ(registry.find("waiting", "room")->origins, Origins::none);
-}
-
 TEST(SubscriptionUnlisted, TellsARemovalFromALostDeployment) {
   Registry removed;
   ASSERT_TRUE(removed.declare("copy", "room", {}, 5));
-  removed.find_live("copy", "room")->end_sweep();
+  removed.end_sweep(*removed.find_live("copy", "room"));
   const Registry first = removed;
   removed.find_live("copy", "room")->removed = true;
   Registry second = removed;
@@ -359,7 +319,7 @@ TEST(SubscriptionUnlisted, TellsARemovalFromALostDeployment) {
   EXPECT_FALSE(unlisted.has("copy", "room"));
   unlisted.on_read(second, removed);
   ASSERT_TRUE(unlisted.has("copy", "room"));
-  EXPECT_NE(unlisted.all().at(0).origins, Origins::all);
+  EXPECT_FALSE(unlisted.all().at(0).has_origins);
   Registry empty;
   for (Registry* const stored : {&removed, &empty}) {
     unlisted.declare_lost(*stored);

@@ -1,0 +1,146 @@
+// How a subscription knows whether a source without an origin is younger than it.
+#include <gtest/gtest.h>
+
+#include "core/subscription/unlisted.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+using After = SubscriptionSpec::After;
+constexpr std::uint32_t kHalf = store::kFamilyStride;  // split off shard 0
+
+Start start_at(const std::map<std::uint32_t, std::uint64_t>& epochs) {
+  Start start;
+  for (const auto& [shard, epoch] : epochs) start.add(shard, epoch);
+  return start;
+}
+
+TEST(SubscriptionStart, EachShardIsComparedWithItsOwnEpoch) {
+  const Start start = start_at({{0, 9}, {1, 3}});
+  EXPECT_FALSE(start.precedes_write(3, 1, 5));
+  EXPECT_TRUE(start.precedes_write(4, 1, 5));
+  EXPECT_FALSE(start.precedes_write(4, 0, 11));
+  EXPECT_TRUE(start.precedes_write(10, 0, 10));
+  EXPECT_TRUE(start.precedes_write(1, 2, 2)) << "its first lease came later";
+}
+
+TEST(SubscriptionStart, NothingIsLaterUntilTheShardHasHadAnotherHolder) {
+  const Start start = start_at({{0, 9}, {1, 3}, {kHalf, 1}});
+  for (std::uint64_t written = 0; written <= 9; ++written) {
+    for (const std::uint32_t shard : {0U, 1U, kHalf, 2 * kHalf})
+      EXPECT_FALSE(start.precedes_write(written, shard, start.epoch_of(shard) + 1));
+  }
+}
+
+TEST(SubscriptionStart, AnUnknownHolderDecidesTheEpochsOfASplitShard) {
+  Start start = start_at({{0, 5}, {1, 9}, {kHalf, 1}});
+  EXPECT_FALSE(start.precedes_write(2, kHalf, 3));
+  start.note_unknown_holder();
+  EXPECT_TRUE(start.precedes_write(2, kHalf, 3));
+  EXPECT_FALSE(start.precedes_write(4, kHalf, 3)) << "only its root has had that epoch";
+  EXPECT_TRUE(start.precedes_write(6, 2 * kHalf, 1)) << "it was split off after that write";
+}
+
+TEST(SubscriptionStart, TheLeaseThatAMoveHasLeftBehindDoesNotCount) {
+  Start start = start_at({{0, 7}});
+  start.add(0, 4);
+  EXPECT_EQ(start.epoch_of(0), 7U);
+}
+
+class SubscriptionOrigins : public testing::Test {
+ protected:
+  // It goes through the stored form, so that each test covers that too.
+  Subscription& own() {
+    registry_ = Registry::decode(registry_.encode()).value();
+    return *registry_.find_live("copy", "room");
+  }
+  Subscription& declare(SubscriptionSpec spec) {
+    if (spec.after == After::zero) spec.after = After::now;
+    EXPECT_TRUE(registry_.declare("copy", "room", spec, 5));
+    return own();
+  }
+  void end_sweep() { registry_.end_sweep(own()); }
+
+  Registry registry_;
+};
+
+TEST_F(SubscriptionOrigins, CountFromTheEndOfASweepUntilTheReceiversChange) {
+  EXPECT_FALSE(declare({.method = "record"}).has_origins);
+  end_sweep();
+  registry_.sweep_all();
+  own().removed = true;
+  EXPECT_TRUE(declare({.method = "keep"}).has_origins);
+  EXPECT_FALSE(declare({.method = "keep", .buckets = 2}).has_origins);
+}
+
+TEST_F(SubscriptionOrigins, CountAgainForReceiversThatReturn) {
+  declare({.to = "a"});
+  end_sweep();
+  EXPECT_FALSE(declare({.to = "b"}).has_origins);
+  EXPECT_TRUE(declare({.to = "a"}).has_origins);
+  EXPECT_FALSE(declare({.to = "b"}).has_origins) << "its sweep had not ended";
+  declare({.after = After::oldest, .to = "b"});
+  EXPECT_FALSE(declare({.to = "a"}).has_origins);
+}
+
+TEST_F(SubscriptionOrigins, AreRememberedForTheLatestReceivers) {
+  for (std::uint32_t buckets = 1; buckets <= 100; ++buckets) {
+    declare({.buckets = buckets});
+    end_sweep();
+  }
+  EXPECT_TRUE(declare({.buckets = 36}).has_origins);
+  EXPECT_FALSE(declare({.buckets = 35}).has_origins);
+}
+
+TEST_F(SubscriptionOrigins, OutlastARestartOfADatabaseButNotItsRestore) {
+  const auto outlast = [this](const std::vector<DatabaseServer>& servers) {
+    registry_ = {};
+    declare({});
+    registry_.note_servers({{1, 10, 100}, {2, 20, 200}});
+    end_sweep();
+    own();
+    registry_.note_servers(servers);
+    return own().has_origins;
+  };
+  EXPECT_TRUE(outlast({{1, 10, 100}, {2, 20, 201}, {3, 30, 300}}));
+  EXPECT_TRUE(outlast({{1, 10, 100}, {}}));
+  EXPECT_FALSE(outlast({{1, 10, 100}, {2, 21, 201}}));
+  EXPECT_FALSE(outlast({}));
+}
+
+TEST_F(SubscriptionOrigins, ReplaceTheStartUnlessADatabaseCanLoseThem) {
+  EXPECT_TRUE(registry_.lacks_start(declare({})));
+  own().start = start_at({{0, 2}});
+  end_sweep();
+  EXPECT_FALSE(own().start);
+  EXPECT_FALSE(registry_.lacks_start(own()));
+  registry_.note_servers({{1, 10, 100}, {2, 20, 200}});
+  EXPECT_TRUE(registry_.lacks_start(own()));
+  own().start = start_at({{0, 3}, {kHalf, 1}});
+  end_sweep();
+  EXPECT_EQ(own().start, start_at({{0, 3}, {kHalf, 1}}));
+  EXPECT_TRUE(registry_.lacks_start(declare({.to = "all"})));
+}
+
+TEST_F(SubscriptionOrigins, AnOlderMemberOrASkippedEpochIsAnUnknownHolder) {
+  const auto has_unknown_holder = [this] { return own().start.value().has_unknown_holder(); };
+  declare({}).start = start_at({{0, 5}});
+  for (const std::uint64_t epoch : {3U, 6U, 7U}) own().note_epoch(epoch);
+  EXPECT_FALSE(has_unknown_holder());
+  own().note_epoch(9);
+  EXPECT_TRUE(has_unknown_holder());
+  own().start = start_at({{0, 9}});
+  registry_.note_older_member();
+  EXPECT_TRUE(has_unknown_holder());
+}
+
+TEST_F(SubscriptionOrigins, ALostSubscriptionKeepsItsStart) {
+  declare({}).start = start_at({{0, 5}});
+  Unlisted unlisted;
+  unlisted.on_read(std::exchange(registry_, {}), Registry());
+  unlisted.declare_lost(registry_);
+  EXPECT_EQ(own().start, start_at({{0, 5}}));
+}
+
+}  // namespace
+}  // namespace shardbus::subscription
