@@ -136,6 +136,47 @@ def test_a_receiver_that_returns_is_told_what_it_has_missed(tmp_path):
             assert sorted(kept(node, "late", "first")) == ["(expired 3)", "d", "first", "second"]
 
 
+def test_a_backlog_of_former_receivers_invents_no_loss(tmp_path):
+    url = f"sqlite:{tmp_path}/db"
+    first, second = (archive("late", "brief", after=after, to=after, on_notice="note")
+                     for after in ("now", "oldest"))
+    with serving(url) as node:
+        post(node.client.entity("brief", "a"), 1, 2, 3, 4)
+        with shardbus.Worker(node.address, [first]):
+            await_row(node, "late", state="running", sources=0)
+            operate(node, "pause", "late", "brief")
+        post(node.client.entity("brief", "a"), "x")
+    with serving(url) as node, shardbus.Worker(node.address, [second]):
+        await_row(node, "late", after="oldest")
+    with serving(url) as node, shardbus.Worker(node.address, [second]):
+        post(node.client.entity("brief", "a"), "y")
+        operate(node, "resume", "late", "brief")
+        operate(node, "wait", "late", "brief")
+        assert kept(node, "late", "oldest") == ["x", "y"]
+
+
+def test_another_shard_count_invents_no_loss(tmp_path):
+    url, late = f"sqlite:{tmp_path}/db", archive("late", "brief", after="now", on_notice="note")
+    wider = shardbus.define("brief", shards=8, snapshot_every=2, keep_events=0)(
+        type("Wider", (Posts,), {}))
+    with serving(url) as node:
+        for name in "abcdefghij":
+            post(node.client.entity("brief", name), 1, 2)
+    with Cluster(*PATIENT, "--store", url) as cluster:
+        (node,) = cluster.start("a")
+        with shardbus.Worker(node.address, [late]):
+            operate(node, "pause", "late", "brief")
+        for _ in range(2):
+            node.restart(kill=False)
+            with shardbus.Worker(node.address, [wider]):
+                for name in "klmnopqrst":
+                    post(node.client.entity("brief", name), 1)
+        cluster.worker(node, [wider, late])
+        operate(node, "resume", "late", "brief")
+        operate(node, "wait", "late", "brief")
+        assert [kept(node, "late", name) for name in "abcdefghij"] == [[]] * 10
+
+
 def test_oldest_gets_the_events_that_were_kept_for_another_subscriber(tmp_path):
     with serving(f"sqlite:{tmp_path}/db") as node:
         room = node.client.entity("brief", "a")

@@ -83,6 +83,22 @@ def test_what_is_written_while_the_list_is_damaged_is_delivered_after_its_repair
         assert [kept(node, "late", entity) for entity in "ab"] == [TEXTS, TEXTS]
 
 
+def test_a_damaged_list_during_the_first_sweep_invents_no_loss(postgres):
+    late, url = archive("late", "brief", after="now", on_notice="note"), postgres.new_database()
+    with serving(url) as node:
+        post(node.client.entity("brief", "a"), 1, 2)
+    with Cluster(*PATIENT, "--store", url) as cluster:  # the source has no host
+        cluster.worker(*cluster.start("a"), [late])
+        wait_until(lambda: cluster.first.admin("subscriptions")[0]["state"] == "no_source")
+    postgres.sql(DAMAGE, url)
+    with serving(url) as node:
+        post(node.client.entity("brief", "a"), 3, 4)
+    postgres.sql(REPAIR, url)
+    with serving(url) as node, shardbus.Worker(node.address, [late]):
+        operate(node, "wait", "late", "brief")
+        assert kept(node, "late", "a") == ["3", "4"]
+
+
 def test_what_was_spared_for_a_removed_subscription_is_trimmed_after_the_repair(postgres):
     url = postgres.new_database()
     with serving(url) as node:

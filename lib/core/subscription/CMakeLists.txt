@@ -1,2 +1,1 @@
-shardbus_module(subscriptions
-  SOURCES delivery_plan.cpp positions.cpp registry.cpp start.cpp unlisted.cpp)
+shardbus_module(subscriptions SOURCES delivery_plan.cpp positions.cpp registry.cpp unlisted.cpp)

@@ -20,7 +20,7 @@ Start read_start(wire::Cursor& in) {
       const auto shard = in.narrow<std::uint32_t>();
       start.add(shard, in.uint(UINT64_MAX));
     }
-    if (in.boolean()) start.note_unknown_holder();
+    if (in.boolean()) start.note_older_member();
   });
   return start;
 }
@@ -32,7 +32,7 @@ void write_start(wire::Writer& out, const Start& start) {
     out.uint(shard);
     out.uint(epoch);
   }
-  out.boolean(start.has_unknown_holder());
+  out.boolean(start.had_older_member());
 }
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
@@ -54,9 +54,8 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.epoch = in.uint(UINT64_MAX);
   one.confirmed = elements > kRequiredElements && in.boolean();
   one.has_origins = elements > kRequiredElements + 1 && in.uint(2) == 1;
-  if (elements == kSubscriptionElements - 1) in.fail();
+  if (elements > kRequiredElements + 2 && !in.take_nil()) one.start = read_start(in);
   if (elements < kSubscriptionElements) return;
-  if (!in.take_nil()) one.start = read_start(in);
   wire::read_list(in, kFormerRoutesMax, one.former_routes,
                   [&in](std::uint64_t& route) { route = in.uint(UINT64_MAX); });
   in.skip(elements - kSubscriptionElements);
@@ -142,7 +141,6 @@ void Subscription::replay(std::int64_t now_ms) {
 // A new subscription has no epoch, and sweeps anyway. A former owner may still note an old one.
 void Subscription::note_epoch(std::uint64_t granted) {
   if (epoch != 0 && granted > epoch + 1) begin_sweep();
-  if (start && granted > std::max(epoch, start->epoch_of(0)) + 1) start->note_unknown_holder();
   epoch = std::max(epoch, granted);
 }
 
@@ -256,7 +254,7 @@ bool Registry::has_diverged(const std::vector<DatabaseServer>& servers) const {
 void Registry::note_older_member() {
   bool has_swept = false;
   for (Subscription& one : all_) {
-    if (one.start) one.start->note_unknown_holder();
+    if (one.start) one.start->note_older_member();
     has_swept = has_swept || (!one.removed && one.sweep_from != "");
   }
   if (has_swept) sweep_all();

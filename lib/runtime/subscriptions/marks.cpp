@@ -34,7 +34,9 @@ void Marks::before_change(Record& record) {
 
 // Once a sweep is over, a source without a mark has delivered everything.
 void Marks::ensure(Record& record, const Subscription& subscription) {
-  if (EntityPositions::find(record, subscription.receiver) != nullptr) return;
+  const bool has_mark = EntityPositions::find(record, subscription.receiver) != nullptr;
+  if (!has_mark || subscription.sweep_from) ensure_origin(record, subscription);
+  if (has_mark) return;
   const std::uint64_t revision = record.stored.revision;
   Mark mark{subscription.receiver, subscription.number, parts_.now_ms(),
             subscription.sweep_from ? 0 : revision, revision};
@@ -42,7 +44,6 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
   if (!record.is_stored()) mark.erased = revision;
   put_row(parts_.table, record, mark.row());
   EntityPositions::of(record).marks.push_back({std::move(mark)});
-  ensure_origin(record, subscription);
 }
 
 // A node that does not know the subscription trims without regard to it, even under a mark. Before
@@ -51,10 +52,14 @@ void Marks::ensure_origin(Record& record, const Subscription& subscription) {
   const SubscriptionSpec::After after = subscription.spec.after;
   if (after == SubscriptionSpec::After::zero || !lacks_origin(record, subscription)) return;
   const std::optional<Start>& start = subscription.start;
-  const bool is_younger =
-      keeper_.trusts_origins(subscription) ||
-      (start && start->precedes_write(record.epoch, record.shard.number, record.shard.epoch));
-  const std::uint64_t revision = is_younger ? 0 : record.stored.revision;
+  std::uint64_t revision = record.stored.revision;
+  if (keeper_.trusts_origins(subscription)) {
+    revision = 0;
+  } else if (start && start->precedes_write(record.epoch, record.shard.number)) {
+    // A mark without an origin is for former receivers, or from the time of a damaged registry.
+    const auto* const marked = EntityPositions::find(record, subscription.receiver);
+    revision = marked == nullptr ? 0 : marked->mark.intact;
+  }
   set_origin(record, subscription, {.revision = revision, .after = after, .provisional = true});
 }
 
@@ -68,8 +73,8 @@ void Marks::spare_for_oldest(Record& record) {
 }
 
 void Marks::doubt(Record& record, const Subscription& subscription) {
-  ensure(record, subscription);
   ensure_origin(record, subscription);
+  ensure(record, subscription);
   auto& [mark, lane] = *EntityPositions::find(record, subscription.receiver);
   mark.number = subscription.number;
   mark.acknowledged = 0;

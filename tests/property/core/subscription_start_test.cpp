@@ -15,36 +15,27 @@ Start start_at(const std::map<std::uint32_t, std::uint64_t>& epochs) {
   return start;
 }
 
-TEST(SubscriptionStart, EachShardIsComparedWithItsOwnEpoch) {
-  const Start start = start_at({{0, 9}, {1, 3}});
-  EXPECT_FALSE(start.precedes_write(3, 1, 5));
-  EXPECT_TRUE(start.precedes_write(4, 1, 5));
-  EXPECT_FALSE(start.precedes_write(4, 0, 11));
-  EXPECT_TRUE(start.precedes_write(10, 0, 10));
-  EXPECT_TRUE(start.precedes_write(1, 2, 2)) << "its first lease came later";
-}
-
-TEST(SubscriptionStart, NothingIsLaterUntilTheShardHasHadAnotherHolder) {
+TEST(SubscriptionStart, AnEpochThatAnyShardHadReachedMayBeEarlier) {
   const Start start = start_at({{0, 9}, {1, 3}, {kHalf, 1}});
-  for (std::uint64_t written = 0; written <= 9; ++written) {
-    for (const std::uint32_t shard : {0U, 1U, kHalf, 2 * kHalf})
-      EXPECT_FALSE(start.precedes_write(written, shard, start.epoch_of(shard) + 1));
+  for (const std::uint32_t shard : {0U, 1U, 2U, kHalf, 2 * kHalf}) {
+    EXPECT_FALSE(start.precedes_write(9, shard));
+    EXPECT_TRUE(start.precedes_write(10, shard));
   }
 }
 
-TEST(SubscriptionStart, AnUnknownHolderDecidesTheEpochsOfASplitShard) {
-  Start start = start_at({{0, 5}, {1, 9}, {kHalf, 1}});
-  EXPECT_FALSE(start.precedes_write(2, kHalf, 3));
-  start.note_unknown_holder();
-  EXPECT_TRUE(start.precedes_write(2, kHalf, 3));
-  EXPECT_FALSE(start.precedes_write(4, kHalf, 3)) << "only its root has had that epoch";
-  EXPECT_TRUE(start.precedes_write(6, 2 * kHalf, 1)) << "it was split off after that write";
+TEST(SubscriptionStart, AfterAnOlderMemberEachShardIsComparedWithItsOwnEpoch) {
+  Start start = start_at({{0, 9}, {1, 3}});
+  start.note_older_member();
+  EXPECT_FALSE(start.precedes_write(3, 1));
+  EXPECT_TRUE(start.precedes_write(4, 1));
+  EXPECT_FALSE(start.precedes_write(4, 0));
+  EXPECT_TRUE(start.precedes_write(1, kHalf)) << "its first lease came later";
 }
 
 TEST(SubscriptionStart, TheLeaseThatAMoveHasLeftBehindDoesNotCount) {
   Start start = start_at({{0, 7}});
   start.add(0, 4);
-  EXPECT_EQ(start.epoch_of(0), 7U);
+  EXPECT_EQ(start.epochs().at(0), 7U);
 }
 
 class SubscriptionOrigins : public testing::Test {
@@ -122,16 +113,12 @@ TEST_F(SubscriptionOrigins, ReplaceTheStartUnlessADatabaseCanLoseThem) {
   EXPECT_TRUE(registry_.lacks_start(declare({.to = "all"})));
 }
 
-TEST_F(SubscriptionOrigins, AnOlderMemberOrASkippedEpochIsAnUnknownHolder) {
-  const auto has_unknown_holder = [this] { return own().start.value().has_unknown_holder(); };
+TEST_F(SubscriptionOrigins, AnEpochThatWasLeftOutIsNoOlderMember) {
   declare({}).start = start_at({{0, 5}});
-  for (const std::uint64_t epoch : {3U, 6U, 7U}) own().note_epoch(epoch);
-  EXPECT_FALSE(has_unknown_holder());
-  own().note_epoch(9);
-  EXPECT_TRUE(has_unknown_holder());
-  own().start = start_at({{0, 9}});
+  for (const std::uint64_t epoch : {5U, 9U}) own().note_epoch(epoch);
+  EXPECT_FALSE(own().start.value().had_older_member());
   registry_.note_older_member();
-  EXPECT_TRUE(has_unknown_holder());
+  EXPECT_TRUE(own().start.value().had_older_member());
 }
 
 TEST_F(SubscriptionOrigins, ALostSubscriptionKeepsItsStart) {
