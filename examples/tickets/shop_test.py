@@ -15,6 +15,7 @@ from shardbus.testing import Cluster
 from . import payments
 from .cart import Cart
 from .client import BoxOffice
+from .demand import Demand
 from .next_release import DroppingCart, OrderV2
 from .order import Line, Order, Status
 from .sales_ledger import LedgerEntry
@@ -154,3 +155,16 @@ def test_a_sales_ledger_that_is_added_later_catches_up() -> None:
             cluster.settle()
         assert [(row.id, row.view.total) for row in office.sales()] == [
             ("ann", PRICE), ("cleo", 20)]
+
+
+def test_demand_is_counted_from_the_start_of_a_campaign() -> None:
+    with shop(Mock(return_value=7)) as cluster:  # Ann has chosen a seat
+        office = BoxOffice(cluster.client)
+        office.open_show("tosca", cluster.now + timedelta(days=30),
+                         dict.fromkeys(("A1", "A2", "A3"), PRICE), 600)
+        cluster.advance(timedelta(minutes=1))
+        cluster.deploy([Demand])
+        office.choose("ann", "tosca", ["A1"])
+        office.choose("bob", "tosca", ["A2", "A3"])
+        cluster.settle()
+        assert cluster.entity(Demand, "all").call.seats() == {"tosca": 3}
