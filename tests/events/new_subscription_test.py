@@ -3,10 +3,13 @@
 import concurrent.futures
 import time
 
+import msgpack
 import pytest
 import shardbus
+import zmq
 from archives import archive, await_row, kept, operate
 from proxy import Proxy
+from raw_peer import HELLO, HERE, REJECT, WHO, pack
 from rooms import TIMEOUT, post, serving
 from waiting import wait_until
 
@@ -150,6 +153,43 @@ def test_other_workers_do_not_wait_behind_a_new_subscriber(pair):
         assert pair.node.client.entity("other", "a").ask("greet", None, TIMEOUT) == "hello"
         assert not started.done()
     started.result()
+
+
+def next_envelope(socket):
+    assert socket.poll(TIMEOUT * 1000)
+    unpacker = msgpack.Unpacker()
+    unpacker.feed(socket.recv_multipart()[-1])
+    return next(unpacker)
+
+
+def hello_of(subscriber, context):
+    with context.socket(zmq.ROUTER) as door, concurrent.futures.ThreadPoolExecutor() as pool:
+        port = door.bind_to_random_port("tcp://127.0.0.1")
+        worker = shardbus.Worker(f"tcp://127.0.0.1:{port}", [subscriber])
+        pool.submit(worker.start, TIMEOUT)
+        kind, _, _, fields = next_envelope(door)
+        worker.link.stop_waiting()
+    worker.stop()
+    assert kind == HELLO
+    return fields
+
+
+def test_a_node_holds_back_only_so_many_workers(pair):
+    """The node answers the WHO behind a HELLO first only if it holds that HELLO."""
+    context = zmq.Context()
+    pair.cluster.callback(context.destroy, linger=0)
+    hello, workers = hello_of(Late, context), [context.socket(zmq.DEALER) for _ in range(300)]
+    for socket in workers:
+        socket.connect(pair.node.address)
+        socket.send(pack(WHO, 0, None))
+    assert all(next_envelope(socket)[0] == HERE for socket in workers)
+    with pair.first.list_is("held"):
+        for sender, socket in enumerate(workers, 1):
+            socket.send(pack(HELLO, 0, None, {**hello, "sender": sender}))
+            socket.send(pack(WHO, 0, None))
+        answers = [[next_envelope(socket)[0] for _ in range(2)] for socket in workers]
+    assert 0 < answers.count([HERE, REJECT]) <= 256
+    assert all(REJECT in kinds for kinds in answers)
 
 
 @pytest.mark.parametrize("step_ms", [-10_000, 10_000])
