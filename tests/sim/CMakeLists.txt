@@ -254,6 +254,7 @@ shardbus_seeds(final_digest_lost --rollbacks --seed 580759562973 --seeds 1)
 shardbus_seeds(exit_unheard --subscriptions --splits --rollbacks --seed 876593541337 --seeds 1)
 # Here a source is erased before its first delivery, and later written again with a snapshot.
 shardbus_seeds(erased_unbegun --subscriptions --splits --rollbacks --seed 844982962172 --seeds 1)
+# Here a source is isolated and the database fails over before the first sweep has reached it.
 shardbus_seeds(split_unswept --subscriptions --splits --rollbacks --seed 419918616205 --seeds 1)
 
 # Each run draws other seeds, and prints them.
