@@ -39,13 +39,13 @@ def unfinished_sweeps(node):
     holding.result()
 
 
-def assert_only_later_losses_are_reported(node, late):
+def assert_only_later_losses_are_reported(node, late, earlier=()):
     with shardbus.Worker(node.address, [late]):
         for name in ("earlier", "born"):
             post(node.client.entity("brief", name), "next")
         operate(node, "wait", "late", "brief")
         assert kept(node, "late", "born") == ["(expired 2)", "next"]
-        assert kept(node, "late", "earlier") == ["next"]
+        assert kept(node, "late", "earlier") == [*earlier, "next"]
 
 
 @pytest.mark.parametrize("after", ["now", "oldest"])
@@ -75,7 +75,8 @@ def test_a_removal_before_the_source_has_a_host_hides_no_loss(postgres, after):
         remove(node)
         cluster.worker(node, [Brief])
         post(node.client.entity("brief", "born"), 1, 2)
-        assert_only_later_losses_are_reported(node, late)
+        post(node.client.entity("brief", "earlier"), 3)
+        assert_only_later_losses_are_reported(node, late, earlier=["3"])
 
 
 def back_up_a_start(folder):

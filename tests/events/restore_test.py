@@ -10,7 +10,7 @@ from archives import Archived, add_and_remove, archive, await_kept, await_row, b
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
 from postgres import program
-from rooms import TIMEOUT, Brief, Room, post, revisions
+from rooms import TIMEOUT, Brief, Room, post, revisions, serving
 from waiting import wait_until
 
 
@@ -215,6 +215,51 @@ def test_a_restore_hides_no_loss_from_the_time_when_a_subscription_was_removed(s
     post_once(node.client.entity("brief", "born"), "3")
     split.subscribe("late", "brief", after="now", on_notice="note")
     assert [kept(node, "late", name) for name in ("earlier", "born")] == [[], ["(expired 2)", "3"]]
+
+
+def test_a_restore_while_a_subscription_is_removed_invents_no_loss(split):
+    node, late = split.node, archive("late", "brief", after="now", on_notice="note")
+    post(node.client.entity("brief", "a"), 1, 2)
+    split.move("brief")
+    split.back_up()
+    add_and_remove(node, late)
+    split.restore("second")
+    post_once(node.client.entity("brief", "a"), "3")
+    split.subscribe("late", "brief", after="now", on_notice="note")
+    assert kept(node, "late", "a") == ["3"]
+
+
+@pytest.mark.full
+def test_a_receiver_that_returns_after_a_restore_is_told_what_it_has_missed(split):
+    node, born = split.node, split.node.client.entity("brief", "born")
+    first, second = (archive("late", "brief", after="now", to=to, on_notice="note") for to in "AB")
+    split.move("brief")
+    add_and_remove(node, first)
+    add_and_remove(node, second)
+    post(born, 1, 2)
+    split.back_up()
+    split.restore("second")
+    post_once(born, "3")
+    split.subscribe("late", "brief", after="now", to="A", on_notice="note")
+    assert kept(node, "late", "A") == ["(expired 2)", "3"]
+
+
+@pytest.mark.full
+def test_a_database_that_comes_and_goes_hides_no_loss(postgres, tmp_path, monkeypatch):
+    monkeypatch.setenv("PGPASSWORD", postgres.password)
+    url, late = postgres.new_database(), archive("late", "brief", after="now", on_notice="note")
+    with serving(url) as node:
+        add_and_remove(node, late)
+    with serving(url) as node:
+        post(node.client.entity("brief", "born"), 1, 2)
+    with Cluster(*PATIENT, "--store", url) as cluster:
+        split = Split(cluster, postgres, url, str(tmp_path / "all.sbb"))
+        split.move("room")
+        split.back_up()
+        split.restore("second")
+        post_once(split.node.client.entity("room", "a"), "the node has noticed it")
+        split.subscribe("late", "brief", after="now", on_notice="note")
+        assert kept(split.node, "late", "born") == ["(expired 2)"]
 
 
 def test_a_receiver_that_goes_back_to_the_start_of_a_replay_notices_later_losses(split):

@@ -117,15 +117,20 @@ void Subscription::begin_sweep() {
   sweep_from.emplace();
 }
 
+void Subscription::end_sweep() {
+  sweep_from.reset();
+  has_origins = true;
+}
+
+// The former routes have no start. To forget them would hide a loss, where they may invent one.
 void Subscription::doubt_origins() {
   has_origins = false;
-  former_routes.clear();
 }
 
 // A source has one origin for each receiver, and another `after` replaces a provisional one.
 void Subscription::change_origins(const SubscriptionSpec& next) {
-  if (next.after != spec.after) doubt_origins();
   if (has_origins) former_routes.push_back(route_of(spec));
+  if (next.after != spec.after) former_routes.clear();
   has_origins = std::erase(former_routes, route_of(next)) > 0;
   if (former_routes.size() > kFormerRoutesMax) former_routes.erase(former_routes.begin());
   start.reset();
@@ -209,20 +214,6 @@ Status Registry::declare(const std::string& receiver, const std::string& source,
   if (is_new || moves_origins) one.begin_sweep();
   one.spec = spec;
   return {};
-}
-
-bool Registry::needs_start(const Subscription& one) const {
-  return one.spec.after != SubscriptionSpec::After::zero && (!one.has_origins || !runs_.empty());
-}
-
-bool Registry::lacks_start(const Subscription& one) const {
-  return !one.start && needs_start(one);
-}
-
-void Registry::end_sweep(Subscription& one) const {
-  one.sweep_from.reset();
-  one.has_origins = true;
-  if (!needs_start(one)) one.start.reset();
 }
 
 void Registry::note_servers(const std::vector<DatabaseServer>& servers) {

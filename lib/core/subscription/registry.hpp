@@ -14,7 +14,11 @@ struct Subscription {
   // For logs.
   [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
+  [[nodiscard]] bool lacks_start() const {
+    return !start && spec.after != SubscriptionSpec::After::zero;
+  }
   void begin_sweep();
+  void end_sweep();
   // For when a database may have lost some.
   void doubt_origins();
   // For a `next` whose sources begin elsewhere, or have other receivers.
@@ -40,7 +44,7 @@ struct Subscription {
   // A sweep has given each source an origin for its present receiver. So one without an origin is
   // younger than that.
   bool has_origins = false;
-  // While that is not certain, this tells the younger sources apart. `after=0` needs none.
+  // Whenever that is not certain, this tells the younger sources apart. `after=0` needs none.
   std::optional<Start> start{};
   std::vector<std::uint64_t> former_routes{};  // hashes of `to` and `buckets` that have origins
 };
@@ -64,9 +68,6 @@ class Registry {
   // Errors: exhausted.
   Status declare(const std::string& receiver, const std::string& source,
                  const SubscriptionSpec& spec, std::int64_t now_ms);
-  void end_sweep(Subscription& one) const;
-  // Whether it needs a Start and has none.
-  [[nodiscard]] bool lacks_start(const Subscription& one) const;
   // One of several databases may lose commits alone, even while no node runs. Whatever can do that
   // changes the run of its server, so another run calls for sweeps.
   void note_servers(const std::vector<DatabaseServer>& servers);
@@ -78,9 +79,6 @@ class Registry {
   friend bool operator==(const Registry&, const Registry&) = default;
 
  private:
-  // Only one of several databases can lose origins while the registry remembers their sweep.
-  [[nodiscard]] bool needs_start(const Subscription& one) const;
-
   std::vector<Subscription> all_;
   std::map<std::uint64_t, std::uint64_t> runs_, timelines_;  // of the servers, by database
 };

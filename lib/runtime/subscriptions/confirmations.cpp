@@ -33,8 +33,7 @@ bool Confirmations::is_confirmed(const Key& key) const {
 }
 
 bool Confirmations::is_complete(const Key& key) const {
-  const Registry& registry = keeper_.registry();
-  return is_confirmed(key) && !registry.lacks_start(*registry.find(key.first, key.second));
+  return is_confirmed(key) && !keeper_.registry().find(key.first, key.second)->lacks_start();
 }
 
 void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
@@ -157,8 +156,7 @@ void Confirmations::declare(const AttemptPtr& attempt) {
 void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& stored) {
   const auto declaration = declaration_of(stored, keeper_.timeline());
   if (std::exchange(attempt->counted_for, declaration) != declaration) attempt->census = {};
-  const bool lacks_start = keeper_.registry().lacks_start(stored);
-  auto counted = [this, attempt, lacks_start](const Status& known) {
+  auto counted = [this, attempt, lacks_start = stored.lacks_start()](const Status& known) {
     if (!known) return end_round(*attempt, known);
     lacks_start ? read_start(attempt) : confirm(attempt, std::nullopt);
   };
@@ -187,7 +185,7 @@ void Confirmations::confirm(const AttemptPtr& attempt, std::optional<Start> star
         parts_.context.has_member_before_0_4)
       return Status();
     one->confirmed = true;
-    if (registry.lacks_start(*one)) one->start = start;
+    if (one->lacks_start()) one->start = start;
     return Status();
   };
   keeper_.store(std::move(edit),

@@ -16,15 +16,16 @@ bool lacks_origin(Record& record, const Subscription& subscription) {
 
 }  // namespace
 
-// A removed subscription may return. Until a write's epoch shows that it came after the start, only
-// an origin can.
+// A removed subscription may return. It does without an origin only where its sweep and the
+// write's epoch will both show that the source is younger.
 void Marks::before_change(Record& record) {
   for (const auto* const list : {&keeper_.registry().all(), &keeper_.unlisted().all()}) {
     for (const Subscription& one : *list) {
       if (one.source != record.shard.type()) continue;
       if (!one.removed) {
         ensure(record, one);
-      } else if (one.start && !one.start->precedes(record.shard.epoch)) {
+      } else if (one.start &&
+                 !(keeper_.trusts_origins(one) && one.start->precedes(record.shard.epoch))) {
         ensure_origin(record, one);
       }
     }

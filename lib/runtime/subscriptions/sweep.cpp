@@ -121,7 +121,7 @@ void Sweep::save() {
     const Subscription& own = self->subscription_;
     Subscription* const stored = registry.find_live(own.receiver, own.source);
     if (stored == nullptr || !stored->sweep_from || !self->is_for(*stored)) return Status();
-    left ? (void)(stored->sweep_from = left) : registry.end_sweep(*stored);
+    left ? (void)(stored->sweep_from = left) : stored->end_sweep();
     return Status();
   };
   keeper_.change(std::move(note), [self](const Status& outcome) {

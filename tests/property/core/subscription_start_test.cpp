@@ -50,7 +50,7 @@ class SubscriptionOrigins : public testing::Test {
     EXPECT_TRUE(registry_.declare("copy", "room", spec, 5));
     return own();
   }
-  void end_sweep() { registry_.end_sweep(own()); }
+  void end_sweep() { own().end_sweep(); }
 
   Registry registry_;
 };
@@ -99,18 +99,21 @@ TEST_F(SubscriptionOrigins, OutlastARestartOfADatabaseButNotItsRestore) {
   EXPECT_FALSE(outlast({}));
 }
 
-TEST_F(SubscriptionOrigins, ReplaceTheStartUnlessADatabaseCanLoseThem) {
-  EXPECT_TRUE(registry_.lacks_start(declare({})));
-  own().start = start_at({{0, 2}});
-  end_sweep();
-  EXPECT_FALSE(own().start);
-  EXPECT_FALSE(registry_.lacks_start(own()));
-  registry_.note_servers({{1, 10, 100}, {2, 20, 200}});
-  EXPECT_TRUE(registry_.lacks_start(own()));
+TEST_F(SubscriptionOrigins, TheStartLastsUntilTheReceiversChange) {
+  EXPECT_TRUE(declare({}).lacks_start());
   own().start = start_at({{0, 3}, {kHalf, 1}});
   end_sweep();
-  EXPECT_EQ(own().start, start_at({{0, 3}, {kHalf, 1}}));
-  EXPECT_TRUE(registry_.lacks_start(declare({.to = "all"})));
+  own().doubt_origins();
+  own().removed = true;
+  EXPECT_EQ(declare({}).start, start_at({{0, 3}, {kHalf, 1}}));
+  EXPECT_TRUE(declare({.to = "all"}).lacks_start());
+}
+
+TEST_F(SubscriptionOrigins, OfFormerReceiversOutlastADoubt) {
+  declare({.to = "a"});
+  end_sweep();
+  declare({.to = "b"}).doubt_origins();
+  EXPECT_TRUE(declare({.to = "a"}).has_origins);
 }
 
 TEST_F(SubscriptionOrigins, AnEpochThatWasLeftOutIsNoOlderMember) {

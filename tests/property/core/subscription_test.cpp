@@ -309,7 +309,7 @@ TEST(SubscriptionRegistry, AConfirmationIsStoredAndEndsWithTheSubscription) {
 TEST(SubscriptionUnlisted, TellsARemovalFromALostDeployment) {
   Registry removed;
   ASSERT_TRUE(removed.declare("copy", "room", {}, 5));
-  removed.end_sweep(*removed.find_live("copy", "room"));
+  removed.find_live("copy", "room")->end_sweep();
   const Registry first = removed;
   removed.find_live("copy", "room")->removed = true;
   Registry second = removed;
