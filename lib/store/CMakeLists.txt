@@ -47,7 +47,8 @@ if(SHARDBUS_SQLITE_TARGET)
     VERSION_1 schema.sql
     VERSION_2 version_2.sql
     VERSION_3 version_3.sql
-    VERSION_4 version_4.sql)
+    VERSION_4 version_4.sql
+    VERSION_5 version_5.sql)
 endif()
 if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_store_driver(postgresql ${SHARDBUS_POSTGRESQL_TARGET}

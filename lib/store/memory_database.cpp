@@ -35,8 +35,8 @@ bool MemoryDatabase::holds(const Fence& fence) const {
 }
 
 std::function<void()> MemoryDatabase::detach_standby() {
-  return [this, copy = std::tuple(types_, writers_, expiries_, dead_letters_)] {
-    std::tie(types_, writers_, expiries_, dead_letters_) = copy;
+  return [this, copy = std::tuple(types_, writers_, expiries_, dead_letters_, epoch_floor_)] {
+    std::tie(types_, writers_, expiries_, dead_letters_, epoch_floor_) = copy;
     ++timeline_;
   };
 }
@@ -58,12 +58,19 @@ Store::Timed<Lease> MemoryDatabase::acquire(const Owner& owner, milliseconds dur
     const bool granted = type.layout == request.layout && !outdated &&
                          (lease.expires_ms <= leases.now_ms || lease.holder.key == owner.key ||
                           (lease.holder.key == request.displace && !lease.pinned));
-    const std::uint64_t next = std::max(lease.epoch, (timeline_ - 1) << 32U) + 1;
+    const std::uint64_t next = std::max({lease.epoch, epoch_floor_, (timeline_ - 1) << 32U}) + 1;
     if (granted) lease = {owner, next, leases.now_ms + duration.count(), request.pinned};
     leases.results.push_back({granted, lease.epoch, lease.holder, type.layout, {}, timeline_});
     if (outdated) leases.results.back().partition = stored->second;
   }
   return leases;
+}
+
+std::uint64_t MemoryDatabase::raise_epoch_floor(const std::string& name, std::uint64_t at_least) {
+  for (const auto& [shard, lease] : type_of(name).leases)
+    at_least = std::max(at_least, lease.epoch);
+  epoch_floor_ = std::max(epoch_floor_, at_least);
+  return at_least;
 }
 
 Outcome MemoryDatabase::repartition(const Partition& next,
@@ -272,11 +279,6 @@ std::vector<Event> MemoryDatabase::events(const EntityKey& key, std::uint64_t af
 
 std::vector<BacklogRow> MemoryDatabase::backlog(const BacklogQuery& query) {
   std::vector<BacklogRow> page;
-  if (query.leases) {
-    for (const auto& [shard, lease] : type_of(query.type).leases)
-      page.push_back({shard, {}, {}, {}, lease.epoch});
-    return page;
-  }
   if (query.every_entity) {
     const auto& all = type_of(query.type).entities;
     for (auto at = all.lower_bound(query.from_id); at != all.end() && page.size() < query.limit;

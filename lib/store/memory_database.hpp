@@ -71,6 +71,7 @@ class MemoryDatabase : public Session {
   Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
                               const std::vector<LeaseRequest>& requests) override;
   Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) override;
+  std::uint64_t raise_epoch_floor(const std::string& name, std::uint64_t at_least) override;
   std::vector<Outcome> commit(const Commit& commit) override;
   std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes,
                            TimeWanted wanted) override;
@@ -126,6 +127,7 @@ class MemoryDatabase : public Session {
   std::vector<DeadLetter> dead_letters_;
   std::uint64_t last_dead_letter_ = 0;
   std::uint64_t timeline_ = 1;
+  std::uint64_t epoch_floor_ = 0;
 };
 
 }  // namespace shardbus::store

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/hash.hpp"
+#include "base/model/epoch_floor.hpp"
 #include "base/model/family_maps.hpp"
 #include "base/model/journal.hpp"
 #include "base/model/purge.hpp"
@@ -21,7 +22,7 @@ namespace postgresql {
 class Connection;
 }
 
-// The highest `meta.version` that this release can use; but see sqlite::kNewestVersion.
+// The highest `meta.version` that this release can use; but see sqlite::kIndexesVersion.
 inline constexpr std::uint32_t kSchemaVersion = 2;
 // A result ends with the entity or row that takes it past this size.
 inline constexpr std::size_t kPageBytes = 16U << 20;
@@ -35,6 +36,7 @@ class Session {
   virtual Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
                                       const std::vector<LeaseRequest>& requests) = 0;
   virtual Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) = 0;
+  virtual std::uint64_t raise_epoch_floor(const std::string& name, std::uint64_t at_least) = 0;
   virtual std::vector<Outcome> commit(const Commit& commit) = 0;
   // Right after `commit`; see JournalReader::commit_with_time.
   virtual std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes,

@@ -149,6 +149,14 @@ void SessionStore::renew(milliseconds duration, std::vector<Fence> fences,
                    }));
 }
 
+void SessionStore::raise_epoch_floor(std::string type, std::uint64_t at_least,
+                                     Done<std::uint64_t> done) {
+  submit(make_call(CallKind::repartition, kRequestRowBytes, std::move(done),
+                   [name = std::move(type), at_least](Session& session) {
+                     return session.raise_epoch_floor(name, at_least);
+                   }));
+}
+
 void SessionStore::commit(std::shared_ptr<const Commit> commit, Done<std::vector<Outcome>> done) {
   const CallKind kind = has_changes(*commit) ? CallKind::commit : CallKind::check;
   const std::size_t bytes = request_bytes(*commit);

@@ -18,7 +18,7 @@ enum class CallKind : std::uint8_t {
   load_remembered,
   remember,
   prune,
-  repartition,
+  repartition,  // and raise_epoch_floor
   scan,
 };
 
@@ -53,6 +53,7 @@ std::shared_ptr<RememberStore> remember_through(SubmitCall submit);
 class SessionStore : public Store,
                      public DeadLetterRemover,
                      public EntityScrubber,
+                     public EpochFloor,
                      public FamilyMapStore,
                      public IndexStore,
                      public JournalReader,
@@ -61,6 +62,8 @@ class SessionStore : public Store,
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;
   void renew(milliseconds duration, std::vector<Fence> fences, Done<Timed<Outcome>> done) override;
+  void raise_epoch_floor(std::string type, std::uint64_t at_least,
+                         Done<std::uint64_t> done) override;
   void commit(std::shared_ptr<const Commit> commit, Done<std::vector<Outcome>> done) override;
   void load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) override;
   void find_operations(std::vector<OperationKey> keys,

@@ -1,5 +1,8 @@
 """Subscriptions through a rollback to 0.3.0, whose brokers write events without marking them."""
 
+import contextlib
+import dataclasses
+
 import pytest
 import shardbus
 from mixed_cluster import Mixed
@@ -161,6 +164,57 @@ def test_a_rollback_before_the_first_sweep_is_no_silent_gap(new_database, after,
         cluster.worker(node, [subscriber(after)])
         assert expired(node) == {"written": 1, "born": 1}
         assert node.client.entity("recent", "untouched").ask("get") == [5]
+
+
+@dataclasses.dataclass
+class Added:
+    amount: int
+
+
+def counter_with(shards):
+    @shardbus.define("counter", shards=shards, snapshot_every=2, keep_events=0)
+    class Counter:
+        state: int
+
+        def __init__(self, ctx):
+            self.ctx, self.state = ctx, 0
+
+        def apply(self, event: Added):
+            self.state += event.amount
+
+        def add(self, amount: int):
+            self.ctx.emit(Added(amount))
+
+    return Counter
+
+
+@pytest.mark.parametrize("store", ["sqlite", "postgresql"])
+@pytest.mark.parametrize("shards", [4, 8], ids=["same shards", "new shards"])
+def test_a_rollback_before_the_first_sweep_is_noticed_whatever_the_epochs(new_database, tmp_path,
+                                                                          store, shards):
+    """The first of four shards has a higher epoch than the others, and has written all sources."""
+
+    @contextlib.contextmanager
+    def running(name, hosted):
+        node = cluster.add(name)
+        with shardbus.Worker(node.address, hosted):
+            yield node
+        assert node.stop() == 0
+
+    untouched, written, born = ([f"{kind} {n}" for n in range(8)] for kind in "uwb")
+    url = new_database() if store == "postgresql" else f"sqlite:{tmp_path}/db"
+    with Mixed("--store", url, "--builtin-types=false") as cluster:
+        for _ in range(4):
+            with running("new", [counter_with(1)]) as node:
+                add(node, untouched + written)
+        with running("new", [counter_with(4)]) as node:
+            add(node, "abcdefgh")
+        with running("new", [subscriber("now")]) as node:
+            wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_source")
+        with running("old", [counter_with(shards)]) as node:
+            add(node, 2 * (written + born))
+        with running("new", [counter_with(4), subscriber("now")]) as node:
+            assert expired(node) == dict.fromkeys(written + born, 1)
 
 
 def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(new_database):

@@ -9,7 +9,7 @@ shardbus_test(store drivers COST 150
                    */Backup.ChosenEntities*/sqlite
               SOURCES backup_test.cpp conformance_test.cpp databases.cpp fixture_test.cpp
                       history_test.cpp balancer_test.cpp session_pool_test.cpp switchover_test.cpp
-                      index_test.cpp journal_test.cpp
+                      epoch_floor_test.cpp index_test.cpp journal_test.cpp
                       memory_test.cpp postgresql_test.cpp proxy.cpp sqlite_test.cpp url_test.cpp)
 target_compile_definitions(store_drivers PRIVATE SHARDBUS_PYTHON="${SHARDBUS_PYTHON}")
 # It installs PostgreSQL from conda-forge.

@@ -79,14 +79,15 @@ void check_version_2(const std::string& url) {
 
 void adopt(const std::string& url, std::uint32_t version) {
   const std::uint32_t with_views = url.starts_with("sqlite") ? 3 : 4;
-  const std::uint32_t newest = url.starts_with("sqlite") ? 4 : 7;
+  const std::uint32_t with_indexes = url.starts_with("sqlite") ? 4 : 7;
+  const std::uint32_t newest = url.starts_with("sqlite") ? 5 : 7;
   {
     const Caller tool{open_store({.url = url}, "shardbus", StoreAccess::read_only).value()};
     EXPECT_EQ(tool.store->describe().schema, version);
     EXPECT_EQ(tool.state("\0\xff"s), "snapshot");
     EXPECT_EQ(tool.summary().size(), 2);
     EXPECT_EQ(tool.load("\0\xff"s).view, version >= with_views ? kFixtureView : "");
-    EXPECT_EQ(indexed_ids(tool).value_or(Ids()), version == newest ? Ids{"\0\xff"s} : Ids());
+    EXPECT_EQ(indexed_ids(tool).value_or(Ids()), version >= with_indexes ? Ids{"\0\xff"s} : Ids());
   }
   check_fixture(url);
   if (version >= 2) check_version_2(url);
@@ -104,14 +105,15 @@ std::string load_postgresql(std::uint32_t version) {
 }
 
 class Fixtures : public testing::TestWithParam<std::uint32_t> {};
-INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2, 3, 4));
+INSTANTIATE_TEST_SUITE_P(Versions, Fixtures, testing::Values(1, 2, 3, 4, 5));
 
 TEST_P(Fixtures, MV44_SqliteIsAdopted) {
   const TemporaryFolder folder;
   write_file(folder / "old", read_file(SHARDBUS_TESTS "/store/fixtures/sqlite-v" +
                                        std::to_string(GetParam()) + ".db"));
   adopt("sqlite:" + folder / "old", GetParam());
-  EXPECT_EQ(run_sqlite(folder / "old", "SELECT version FROM meta"), std::to_string(GetParam()))
+  EXPECT_EQ(run_sqlite(folder / "old", "SELECT version FROM meta"),
+            std::to_string(std::min(GetParam(), 4U)))
       << "an older release opens the file until it has a map, a view or an index";
   open_url("sqlite:" + folder / "new");
   const std::string schema =

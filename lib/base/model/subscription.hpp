@@ -77,9 +77,6 @@ struct BacklogQuery {
   // left behind. Each is given the time `from_due`, and has its payload only if it is due then.
   std::optional<std::string> from_name{};
   bool in_first_database = false;  // which has the reserved types; then the others may be down
-  // Instead, each lease that the type has ever had in each database, on one page. Its shard is the
-  // time, and its epoch the revision.
-  bool leases = false;
 };
 
 // The running server on which a node has last reached a database. Until it has, it knows only the

@@ -13,28 +13,6 @@ std::uint64_t route_of(const SubscriptionSpec& spec) {
   return fnv1a64(std::to_string(spec.buckets) + (spec.to ? " " + *spec.to : ""));
 }
 
-Start read_start(wire::Cursor& in) {
-  Start start;
-  wire::read_array(in, 2, [&] {
-    for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
-      const auto shard = in.narrow<std::uint32_t>();
-      start.add(shard, in.uint(UINT64_MAX));
-    }
-    if (in.boolean()) start.note_older_member();
-  });
-  return start;
-}
-
-void write_start(wire::Writer& out, const Start& start) {
-  out.array(2);
-  out.map(start.epochs().size());
-  for (const auto& [shard, epoch] : start.epochs()) {
-    out.uint(shard);
-    out.uint(epoch);
-  }
-  out.boolean(start.had_older_member());
-}
-
 void read_subscription(wire::Cursor& in, Subscription& one) {
   const std::uint32_t elements = in.array();
   if (elements < kRequiredElements) return in.fail();
@@ -54,7 +32,7 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.epoch = in.uint(UINT64_MAX);
   one.confirmed = elements > kRequiredElements && in.boolean();
   one.has_origins = elements > kRequiredElements + 1 && in.uint(2) == 1;
-  if (elements > kRequiredElements + 2 && !in.take_nil()) one.start = read_start(in);
+  if (elements > kRequiredElements + 2 && !in.take_nil()) one.start = in.uint(UINT64_MAX);
   if (elements < kSubscriptionElements) return;
   wire::read_list(in, kFormerRoutesMax, one.former_routes,
                   [&in](std::uint64_t& route) { route = in.uint(UINT64_MAX); });
@@ -79,7 +57,7 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.uint(one.epoch);
   out.boolean(one.confirmed);
   out.uint(one.has_origins ? 1 : 0);
-  one.start ? write_start(out, *one.start) : out.nil();
+  one.start ? out.uint(*one.start) : out.nil();
   out.array(one.former_routes.size());
   for (const std::uint64_t route : one.former_routes) out.uint(route);
 }
@@ -243,12 +221,10 @@ bool Registry::has_diverged(const std::vector<DatabaseServer>& servers) const {
 }
 
 void Registry::note_older_member() {
-  bool has_swept = false;
-  for (Subscription& one : all_) {
-    if (one.start) one.start->note_older_member();
-    has_swept = has_swept || (!one.removed && one.sweep_from != "");
-  }
-  if (has_swept) sweep_all();
+  const auto has_swept = [](const Subscription& one) {
+    return !one.removed && one.sweep_from != "";
+  };
+  if (std::ranges::any_of(all_, has_swept)) sweep_all();
 }
 
 void Registry::sweep_all() {

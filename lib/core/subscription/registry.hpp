@@ -4,7 +4,6 @@
 #include <map>
 
 #include "base/model/subscription.hpp"
-#include "core/subscription/start.hpp"
 
 namespace shardbus::subscription {
 
@@ -17,6 +16,8 @@ struct Subscription {
   [[nodiscard]] bool lacks_start() const {
     return !start && spec.after != SubscriptionSpec::After::zero;
   }
+  // Whether a lease with that epoch was granted after the start.
+  [[nodiscard]] bool precedes(std::uint64_t granted) const { return start && *start < granted; }
   void begin_sweep();
   void end_sweep();
   // For when a database may have lost some.
@@ -44,8 +45,9 @@ struct Subscription {
   // A sweep has given each source an origin for its present receiver. So one without an origin is
   // younger than that.
   bool has_origins = false;
-  // Whenever that is not certain, this tells the younger sources apart. `after=0` needs none.
-  std::optional<Start> start{};
+  // The floor of the source's epochs from the confirmation on; see EpochFloor. It tells the younger
+  // sources apart whenever `has_origins` does not. `after=0` needs none.
+  std::optional<std::uint64_t> start{};
   std::vector<std::uint64_t> former_routes{};  // hashes of `to` and `buckets` that have origins
 };
 

@@ -1,5 +1,7 @@
 #include "runtime/subscriptions/confirmations.hpp"
 
+#include "base/model/epoch_floor.hpp"
+
 namespace shardbus::subscription {
 namespace {
 
@@ -158,28 +160,23 @@ void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& s
   if (std::exchange(attempt->counted_for, declaration) != declaration) attempt->census = {};
   auto counted = [this, attempt, lacks_start = stored.lacks_start()](const Status& known) {
     if (!known) return end_round(*attempt, known);
-    lacks_start ? read_start(attempt) : confirm(attempt, std::nullopt);
+    lacks_start ? take_start(attempt) : confirm(attempt, std::nullopt);
   };
   attempt->census.take(parts_, LeaseCensus::Of::sources_if_any, stored.source, std::move(counted));
 }
 
-// The census cannot supply the epochs, because the source may have no host.
-void Confirmations::read_start(const AttemptPtr& attempt) {
-  auto read = [this, attempt](const Result<std::vector<BacklogRow>>& leases) {
-    if (!leases) return end_round(*attempt, leases.error());
-    Start start;
-    for (const BacklogRow& lease : *leases)
-      start.add(static_cast<std::uint32_t>(lease.due_ms), lease.revision);
-    confirm(attempt, std::move(start));
+// A release that does not know the subscription can only write under a later lease.
+void Confirmations::take_start(const AttemptPtr& attempt) {
+  auto raised = [this, attempt](const Result<std::uint64_t>& floor) {
+    floor ? confirm(attempt, *floor) : end_round(*attempt, floor.error());
   };
-  dynamic_cast<BacklogReader&>(parts_.link.store())
-      .read_backlog({.type = attempt->key.second, .limit = UINT32_MAX, .leases = true},
-                    parts_.link.completions()->into_pass(std::move(read)));
+  dynamic_cast<EpochFloor&>(parts_.link.store())
+      .raise_epoch_floor(attempt->key.second, 0,
+                         parts_.link.completions()->into_pass(std::move(raised)));
 }
 
-void Confirmations::confirm(const AttemptPtr& attempt, std::optional<Start> start) {
-  auto edit = [this, attempt, start = std::move(start)](Registry& registry,
-                                                        std::int64_t /*now_ms*/) {
+void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64_t> start) {
+  auto edit = [this, attempt, start](Registry& registry, std::int64_t /*now_ms*/) {
     Subscription* const one = registry.find_live(attempt->key.first, attempt->key.second);
     if (one == nullptr || declaration_of(*one, keeper_.timeline()) != attempt->counted_for ||
         parts_.context.has_member_before_0_4)

@@ -13,7 +13,7 @@ namespace shardbus::subscription {
 // Until then, events may be trimmed. Only `after=0` reports that as a gap, so only its hosts start
 // without a confirmation if that takes long.
 //
-// The subscription's Start is stored with it. One that needs another Start later, as for new
+// The subscription's start is stored with it. One that needs another start later, as for new
 // receivers, takes the same steps while its hosts run.
 class Confirmations {
  public:
@@ -42,8 +42,8 @@ class Confirmations {
   void on_read(const AttemptPtr& attempt);
   void declare(const AttemptPtr& attempt);
   void take_census(const AttemptPtr& attempt, const Subscription& stored);
-  void read_start(const AttemptPtr& attempt);
-  void confirm(const AttemptPtr& attempt, std::optional<Start> start);
+  void take_start(const AttemptPtr& attempt);
+  void confirm(const AttemptPtr& attempt, std::optional<std::uint64_t> start);
   void end_round(Attempt& attempt, const Status& outcome) const;
 
   const Parts& parts_;

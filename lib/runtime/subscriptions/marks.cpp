@@ -24,8 +24,7 @@ void Marks::before_change(Record& record) {
       if (one.source != record.shard.type()) continue;
       if (!one.removed) {
         ensure(record, one);
-      } else if (one.start &&
-                 !(keeper_.trusts_origins(one) && one.start->precedes(record.shard.epoch))) {
+      } else if (one.start && !(keeper_.trusts_origins(one) && one.precedes(record.shard.epoch))) {
         ensure_origin(record, one);
       }
     }
@@ -52,11 +51,10 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
 void Marks::ensure_origin(Record& record, const Subscription& subscription) {
   const SubscriptionSpec::After after = subscription.spec.after;
   if (after == SubscriptionSpec::After::zero || !lacks_origin(record, subscription)) return;
-  const std::optional<Start>& start = subscription.start;
   std::uint64_t revision = record.stored.revision;
   if (keeper_.trusts_origins(subscription)) {
     revision = 0;
-  } else if (start && start->precedes_write(record.epoch, record.shard.number)) {
+  } else if (subscription.precedes(record.epoch)) {
     // A mark without an origin is for former receivers, or from the time of a damaged registry.
     const auto* const marked = EntityPositions::find(record, subscription.receiver);
     revision = marked == nullptr ? 0 : marked->mark.intact;

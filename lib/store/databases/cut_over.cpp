@@ -4,6 +4,8 @@
 #include <random>
 #include <thread>
 
+#include "store/postgresql/epoch_floor.hpp"
+
 namespace shardbus::store::databases {
 namespace {
 
@@ -184,6 +186,8 @@ void CutOver::carry_leases() {
   target_.db.script("BEGIN");
   target_.db.query(kWriteLeasesSql,
                    {target_.type, leases.bytes(0), leases.bytes(1), leases.i64(2)});
+  target_.db.script(
+      postgresql::raise_epoch_floor_sql(postgresql::read_epoch_floor(source_.db)).c_str());
   target_.db.script("UPDATE shardbus.meta SET version = greatest(version, 2); COMMIT");
 }
 

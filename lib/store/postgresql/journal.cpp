@@ -183,11 +183,6 @@ std::int64_t read_commit_time(Connection& db, const std::string& cluster, const 
 std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t type,
                                           const BacklogQuery& query) {
   if (query.from_name) return read_rows_by_name(db, type, query);
-  if (query.leases) {
-    return read_backlog_rows(db.query(
-        "SELECT shard::bigint, '', '', '', epoch FROM shardbus.leases WHERE type = $1::bigint",
-        {type}));
-  }
   if (query.every_entity) {
     return read_backlog_rows(
         db.query("SELECT 0, o_id, '', '', 0 FROM shardbus.scan_ids($1, $2, $3)",

@@ -1,4 +1,5 @@
 // RowDatabase on a PostgreSQL server.
+#include "store/postgresql/epoch_floor.hpp"
 #include "store/postgresql/hosts.hpp"
 #include "store/postgresql/row_copy.hpp"
 #include "store/postgresql/schema.hpp"
@@ -163,6 +164,9 @@ class ServerRows final : public RowDatabase {
       db_.query("SELECT setval(pg_get_serial_sequence('shardbus.dead_letters', 'number'), $1)",
                 {letters->last()});
     }
+    // An archive has no floor, but none that matters to it was above its highest epoch.
+    if (const std::int64_t epoch = std::exchange(highest_epoch_, 0); epoch > 0)
+      db_.script(raise_epoch_floor_sql(static_cast<std::uint64_t>(epoch)).c_str());
     db_.script("COMMIT");
   }
 
@@ -214,6 +218,7 @@ class ServerRows final : public RowDatabase {
           "INSERT INTO shardbus.leases AS l VALUES ($1::bigint, $2, $3) ON CONFLICT (type, shard) "
           "DO UPDATE SET epoch = greatest(l.epoch, $3), owner = 0, expires_ms = 0",
           {of, row.numbers[0], row.numbers[1]});
+      highest_epoch_ = std::max(highest_epoch_, row.numbers[1]);
     } else {
       map_ += row.piece;
       if (!row.complete()) return;
@@ -252,6 +257,7 @@ class ServerRows final : public RowDatabase {
   std::map<std::string, std::int64_t, std::less<>> types_;
   std::string map_;  // the pieces so far
   std::optional<LetterNumbers> letters_;
+  std::int64_t highest_epoch_ = 0;  // of the leases in this transaction
 };
 
 }  // namespace

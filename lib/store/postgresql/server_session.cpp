@@ -2,6 +2,7 @@
 
 #include "store/postgresql/commit_one.hpp"
 #include "store/postgresql/commit_request.hpp"
+#include "store/postgresql/epoch_floor.hpp"
 #include "store/postgresql/journal.hpp"
 #include "store/postgresql/map_replacement.hpp"
 #include "store/postgresql/schema.hpp"
@@ -96,6 +97,19 @@ class ServerSession final : public Session {
       fail(Errc::unknown_outcome, error.status().text());  // The other leases were granted.
     }
     return leases;
+  }
+
+  std::uint64_t raise_epoch_floor(const std::string& name, std::uint64_t at_least) override {
+    Rows highest = db_->query(
+        "SELECT greatest(max(epoch), $2::bigint) FROM shardbus.leases WHERE type = $1::bigint",
+        {type(name), sql_bound(at_least)});
+    highest.next();
+    const std::string sql =
+        "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; CALL shardbus.begin_write(" +
+        db_->run_check() + " + " + std::to_string(options_.timeout.count() * 3 / 4) + "); " +
+        raise_epoch_floor_sql(highest.u64(0));
+    db_->script(sql.c_str());
+    return highest.u64(0);
   }
 
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {

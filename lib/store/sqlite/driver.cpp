@@ -91,6 +91,15 @@ class FileSession final : public Session {
     return outcomes;
   }
 
+  std::uint64_t raise_epoch_floor(const std::string& name, std::uint64_t at_least) override {
+    Tables tables = writing();
+    const auto highest = static_cast<std::uint64_t>(
+        writer_.number("SELECT max(epoch) FROM leases WHERE type = ?", {tables.type(name).number}));
+    sqlite::raise_epoch_floor(writer_, std::max(highest, at_least));
+    tables.commit();
+    return std::max(highest, at_least);
+  }
+
   std::vector<Outcome> commit(const Commit& commit) override {
     std::vector<Outcome> outcomes;
     if (has_changes(commit)) {
@@ -270,7 +279,7 @@ class FileSession final : public Session {
                                              {tables.type(range.type).number, range.from}));
   }
 
-  IndexTables* indexes() override { return schema_ < kNewestVersion ? nullptr : &indexes_; }
+  IndexTables* indexes() override { return schema_ < kIndexesVersion ? nullptr : &indexes_; }
 
   std::vector<RememberedId> remembered(const std::string& type, std::uint32_t shard,
                                        std::uint32_t shard_count) override {

@@ -45,10 +45,6 @@ inline std::vector<BacklogRow> read_backlog_page(Connection& db, std::int64_t ty
     return read_backlog_rows(
         db.query(kByNameSql, {type, query.from_id, *query.from_name, query.from_due, query.limit}));
   }
-  if (query.leases) {
-    return read_backlog_rows(
-        db.query("SELECT shard, NULL, NULL, NULL, epoch FROM leases WHERE type = ?", {type}));
-  }
   if (query.every_entity) {
     return read_backlog_rows(db.query(
         "SELECT 0, id, NULL, NULL, 0 FROM entities WHERE type = ? AND id >= ? ORDER BY id LIMIT ?",

@@ -86,9 +86,9 @@ std::string prepare_file(Connection& connection, const DriverOptions& options) {
   if (connection.number("PRAGMA application_id") != kApplicationId) {
     refuse_file(options, "is not a shardbus database");
   }
-  check_schema_version(options.location, connection.number("PRAGMA user_version"), kNewestVersion);
+  check_schema_version(options.location, connection.number("PRAGMA user_version"), kIndexesVersion);
   check_schema_version(options.location, connection.number("SELECT max(version) FROM meta"),
-                       kNewestVersion);
+                       kIndexesVersion);
   if (!has_log && size_of_file(path) % connection.number("PRAGMA page_size") != 0) {
     refuse_file(options, "is truncated");
   }
@@ -108,6 +108,10 @@ std::string prepare_file(Connection& connection, const DriverOptions& options) {
 std::uint32_t schema_version(Connection& connection) {
   if (connection.number("SELECT 1 FROM sqlite_master WHERE name = 'migrations'") == 0) return 1;
   return static_cast<std::uint32_t>(connection.number("SELECT max(version) FROM migrations"));
+}
+
+void raise_epoch_floor(Connection& connection, std::uint64_t epoch) {
+  connection.run("UPDATE epoch_floor SET epoch = ?1 WHERE epoch < ?1", {sql_bound(epoch)});
 }
 
 bool is_restoring(Connection& connection, const DriverOptions& options) {

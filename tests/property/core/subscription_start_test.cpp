@@ -7,36 +7,6 @@ namespace shardbus::subscription {
 namespace {
 
 using After = SubscriptionSpec::After;
-constexpr std::uint32_t kHalf = store::kFamilyStride;  // split off shard 0
-
-Start start_at(const std::map<std::uint32_t, std::uint64_t>& epochs) {
-  Start start;
-  for (const auto& [shard, epoch] : epochs) start.add(shard, epoch);
-  return start;
-}
-
-TEST(SubscriptionStart, AnEpochThatAnyShardHadReachedMayBeEarlier) {
-  const Start start = start_at({{0, 9}, {1, 3}, {kHalf, 1}});
-  for (const std::uint32_t shard : {0U, 1U, 2U, kHalf, 2 * kHalf}) {
-    EXPECT_FALSE(start.precedes_write(9, shard));
-    EXPECT_TRUE(start.precedes_write(10, shard));
-  }
-}
-
-TEST(SubscriptionStart, AfterAnOlderMemberEachShardIsComparedWithItsOwnEpoch) {
-  Start start = start_at({{0, 9}, {1, 3}});
-  start.note_older_member();
-  EXPECT_FALSE(start.precedes_write(3, 1));
-  EXPECT_TRUE(start.precedes_write(4, 1));
-  EXPECT_FALSE(start.precedes_write(4, 0));
-  EXPECT_TRUE(start.precedes_write(1, kHalf)) << "its first lease came later";
-}
-
-TEST(SubscriptionStart, TheLeaseThatAMoveHasLeftBehindDoesNotCount) {
-  Start start = start_at({{0, 7}});
-  start.add(0, 4);
-  EXPECT_EQ(start.epochs().at(0), 7U);
-}
 
 class SubscriptionOrigins : public testing::Test {
  protected:
@@ -101,11 +71,11 @@ TEST_F(SubscriptionOrigins, OutlastARestartOfADatabaseButNotItsRestore) {
 
 TEST_F(SubscriptionOrigins, TheStartLastsUntilTheReceiversChange) {
   EXPECT_TRUE(declare({}).lacks_start());
-  own().start = start_at({{0, 3}, {kHalf, 1}});
+  own().start = 3U;
   end_sweep();
   own().doubt_origins();
   own().removed = true;
-  EXPECT_EQ(declare({}).start, start_at({{0, 3}, {kHalf, 1}}));
+  EXPECT_EQ(declare({}).start, 3U);
   EXPECT_TRUE(declare({.to = "all"}).lacks_start());
 }
 
@@ -116,20 +86,21 @@ TEST_F(SubscriptionOrigins, OfFormerReceiversOutlastADoubt) {
   EXPECT_TRUE(declare({.to = "a"}).has_origins);
 }
 
-TEST_F(SubscriptionOrigins, AnEpochThatWasLeftOutIsNoOlderMember) {
-  declare({}).start = start_at({{0, 5}});
-  for (const std::uint64_t epoch : {5U, 9U}) own().note_epoch(epoch);
-  EXPECT_FALSE(own().start.value().had_older_member());
-  registry_.note_older_member();
-  EXPECT_TRUE(own().start.value().had_older_member());
+TEST_F(SubscriptionOrigins, OnlyAnEpochAboveTheStartIsLater) {
+  EXPECT_FALSE(declare({}).precedes(1)) << "it has no start yet";
+  own().start = 0;
+  EXPECT_TRUE(own().precedes(1)) << "its source had never been leased";
+  own().start = 5;
+  EXPECT_FALSE(own().precedes(5));
+  EXPECT_TRUE(own().precedes(6));
 }
 
 TEST_F(SubscriptionOrigins, ALostSubscriptionKeepsItsStart) {
-  declare({}).start = start_at({{0, 5}});
+  declare({}).start = 5U;
   Unlisted unlisted;
   unlisted.on_read(std::exchange(registry_, {}), Registry());
   unlisted.declare_lost(registry_);
-  EXPECT_EQ(own().start, start_at({{0, 5}}));
+  EXPECT_EQ(own().start, 5U);
 }
 
 }  // namespace

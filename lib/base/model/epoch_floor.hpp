@@ -1,0 +1,19 @@
+// Lets the epoch of an entity's last write tell whether that came after a certain moment.
+#pragma once
+
+#include "shardbus/store.hpp"
+
+namespace shardbus {
+
+// A second base of the built-in stores. Threads and callbacks are as for the Store.
+class EpochFloor {
+ public:
+  virtual ~EpochFloor() = default;
+  // Gives the highest epoch that any shard of the type has had, or `at_least` if that is higher.
+  // Each later grant exceeds it, also for a new shard, and to an older release. Leases that are
+  // held stay valid. The epochs of other types may jump too. It may be repeated after any error.
+  virtual void raise_epoch_floor(std::string type, std::uint64_t at_least,
+                                 Store::Done<std::uint64_t> done) = 0;
+};
+
+}  // namespace shardbus
