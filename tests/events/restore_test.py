@@ -244,21 +244,6 @@ def test_a_receiver_that_returns_after_a_restore_is_told_what_it_has_missed(spli
     assert kept(node, "late", "A") == ["(expired 2)", "3"]
 
 
-def test_later_leases_exceed_a_subscription_s_start_in_every_database(split):
-    def floor(name):
-        ((found,),) = split.postgres.sql("SELECT epoch_floor FROM shardbus.history",
-                                         split.urls[name])
-        return int(found)
-
-    split.move("brief")
-    post_once(split.node.client.entity("brief", "a"), 1)
-    split.subscribe("late", "brief", after="now")
-    split.urls["third"] = split.postgres.new_database()
-    split.order("add", "third", split.urls["third"].replace(f":{split.postgres.password}", ""))
-    split.order("move", "brief", "--to", "third")
-    assert floor("first") == floor("second") == floor("third") > 1
-
-
 @pytest.mark.full
 def test_a_database_that_comes_and_goes_hides_no_loss(postgres, tmp_path, monkeypatch):
     monkeypatch.setenv("PGPASSWORD", postgres.password)

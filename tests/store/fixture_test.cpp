@@ -203,7 +203,7 @@ TEST(Fixture, CanBeWrittenByThisRelease) {
   const TemporaryFolder folder;
   const std::string url = "sqlite:" + folder / "new";
   write_fixture({open_url(url)});
-  adopt(url, 4);
+  adopt(url, 5);
   if (const char* kept = std::getenv("SHARDBUS_WRITE_FIXTURE")) write_fixture({open_url(kept)});
 }
 

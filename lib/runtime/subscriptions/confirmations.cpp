@@ -24,7 +24,8 @@ struct Confirmations::Attempt {
   Status obstacle{Errc::not_ready, "the store or a member is slow to answer; try again"};
   std::uint32_t setbacks = 0;
   bool busy = false;
-  bool is_marked = false;  // by all members, while the registry is damaged
+  bool lacks_host = false;  // then this round only takes a start, and cannot undo a removal
+  bool is_marked = false;   // by all members, while the registry is damaged
   LeaseCensus census{};
   decltype(declaration_of({}, 0)) counted_for{};
 };
@@ -47,6 +48,14 @@ void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
   if (has_lapsed) attempt->patient_until = until;
   attempt->wanted_until = until;
   attempt->spec = spec;
+}
+
+void Confirmations::want_missing_starts() {
+  for (const Subscription& one : keeper_.registry().all()) {
+    const Key key{one.receiver, one.source};
+    if (is_confirmed(key) && one.lacks_start() && !attempts_.contains(key))
+      attempts_[key] = std::make_shared<Attempt>(Attempt{key, one.spec, Time()});
+  }
 }
 
 void Confirmations::request(const std::string& receiver, const release::Description& description) {
@@ -80,23 +89,30 @@ void Confirmations::step() {
   if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes()) {
     hosted_ = keeper_.hosted();
     for (const auto& [key, spec] : hosted_) want(key, spec);
+    want_missing_starts();
   }
   std::erase_if(attempts_, [this](const auto& entry) {
     const auto& [key, attempt] = entry;
     const bool is_forgotten = attempt->wanted_until + kRemembered <= parts_.context.now;
-    return is_complete(key) || (is_forgotten && !attempt->busy && !hosted_.contains(key));
+    return is_complete(key) ||
+           (is_forgotten && !attempt->busy && !hosted_.contains(key) && !is_confirmed(key));
   });
   for (const auto& [key, attempt] : attempts_) {
     if (next_round(*attempt) > parts_.context.now) continue;
     attempt->busy = true;
+    attempt->lacks_host = !has_host(*attempt);
     keeper_.refresh([this, attempt = attempt](const Status& read) {
       read ? on_read(attempt) : on_unread(attempt, read);
     });
   }
 }
 
+bool Confirmations::has_host(const Attempt& attempt) const {
+  return parts_.context.now < attempt.wanted_until || hosted_.contains(attempt.key);
+}
+
 Time Confirmations::next_round(const Attempt& attempt) const {
-  const bool is_wanted = parts_.context.now < attempt.wanted_until || hosted_.contains(attempt.key);
+  const bool is_wanted = has_host(attempt) || is_confirmed(attempt.key);
   return is_wanted && !attempt.busy ? attempt.not_before : kNever;
 }
 
@@ -131,7 +147,8 @@ void Confirmations::on_unread(const AttemptPtr& attempt, const Status& error) {
 
 void Confirmations::on_read(const AttemptPtr& attempt) {
   attempt->is_marked = false;
-  if (is_complete(attempt->key)) return end_round(*attempt, {});
+  if (is_complete(attempt->key) || (attempt->lacks_host && !is_confirmed(attempt->key)))
+    return end_round(*attempt, {});
   if (parts_.context.joining)
     return end_round(*attempt, {Errc::not_ready, "this node has not joined its cluster"});
   if (parts_.context.has_member_before_0_4) {
@@ -179,7 +196,7 @@ void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64
   auto edit = [this, attempt, start](Registry& registry, std::int64_t /*now_ms*/) {
     Subscription* const one = registry.find_live(attempt->key.first, attempt->key.second);
     if (one == nullptr || declaration_of(*one, keeper_.timeline()) != attempt->counted_for ||
-        parts_.context.has_member_before_0_4)
+        parts_.context.has_member_before_0_4 || (attempt->lacks_host && !one->confirmed))
       return Status();
     one->confirmed = true;
     if (one->lacks_start()) one->start = start;

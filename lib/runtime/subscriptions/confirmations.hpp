@@ -14,7 +14,7 @@ namespace shardbus::subscription {
 // without a confirmation if that takes long.
 //
 // The subscription's start is stored with it. One that needs another start later, as for new
-// receivers, takes the same steps while its hosts run.
+// receivers, takes the same steps on every node, because its hosts have started and may stop.
 class Confirmations {
  public:
   Confirmations(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
@@ -37,6 +37,8 @@ class Confirmations {
   [[nodiscard]] bool is_confirmed(const Key& key) const;
   [[nodiscard]] bool is_complete(const Key& key) const;
   void want(const Key& key, const SubscriptionSpec& spec);
+  void want_missing_starts();
+  [[nodiscard]] bool has_host(const Attempt& attempt) const;
   [[nodiscard]] Time next_round(const Attempt& attempt) const;
   void on_unread(const AttemptPtr& attempt, const Status& error);
   void on_read(const AttemptPtr& attempt);

@@ -24,7 +24,7 @@ void Marks::before_change(Record& record) {
       if (one.source != record.shard.type()) continue;
       if (!one.removed) {
         ensure(record, one);
-      } else if (one.start && !(keeper_.trusts_origins(one) && one.precedes(record.shard.epoch))) {
+      } else if (!keeper_.trusts_origins(one) || !one.precedes(record.shard.epoch)) {
         ensure_origin(record, one);
       }
     }

@@ -29,5 +29,8 @@ void summarize_all(std::shared_ptr<Routing> routing, Store::Done<std::vector<Typ
 void scan_all(std::shared_ptr<Routing> routing, Scan range, Store::Done<ScanPage> done);
 void read_index_in_all(std::shared_ptr<Routing> routing, IndexRead read,
                        Store::Done<IndexEntries> done);
+// See EpochFloor.
+void raise_floor_in_homes(std::shared_ptr<Routing> routing, std::string type,
+                          std::uint64_t at_least, Store::Done<std::uint64_t> done);
 
 }  // namespace shardbus::store::databases

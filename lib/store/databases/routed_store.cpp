@@ -48,19 +48,6 @@ Store::Done<std::vector<std::uint64_t>> then_sum(Store::Done<std::uint64_t> done
   };
 }
 
-// Gives the highest of the databases' answers.
-void raise_each_floor(const SharedRouting& routing, const std::string& type, std::uint64_t at_least,
-                      Store::Done<std::uint64_t> done) {
-  const auto ask = [routing, type, at_least](std::uint32_t database,
-                                             Store::Done<std::uint64_t> part) {
-    routing->pools().at(database)->raise_epoch_floor(type, at_least, std::move(part));
-  };
-  auto highest = [done = std::move(done)](const Result<std::vector<std::uint64_t>>& parts) mutable {
-    parts ? done(std::ranges::max(*parts)) : done(parts.error());
-  };
-  in_turn<std::uint64_t>(routing->pools().numbers(), ask, std::move(highest));
-}
-
 HomeList distinct_homes(const HomeList& homes) {
   const std::set<std::uint32_t> distinct(homes.begin(), homes.end());
   return {distinct.begin(), distinct.end()};
@@ -303,19 +290,9 @@ class RoutedStore final : public Store,
     in_turn<Scrubbed>(std::move(databases), ask, std::move(sum));
   }
 
-  // The first round finds the highest epoch, and the second gives it to the other databases.
   void raise_epoch_floor(std::string type, std::uint64_t at_least,
                          Done<std::uint64_t> done) override {
-    auto spread = [routing = routing_, type,
-                   done = std::move(done)](const Result<std::uint64_t>& found) mutable {
-      if (!found || routing->pools().numbers().size() == 1) return done(found);
-      auto end = [floor = *found,
-                  done = std::move(done)](const Result<std::uint64_t>& all) mutable {
-        all ? done(floor) : done(all.error());
-      };
-      raise_each_floor(routing, type, *found, std::move(end));
-    };
-    raise_each_floor(routing_, type, at_least, std::move(spread));
+    raise_floor_in_homes(routing_, std::move(type), at_least, std::move(done));
   }
 
   void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override {

@@ -164,7 +164,7 @@ class ServerRows final : public RowDatabase {
       db_.query("SELECT setval(pg_get_serial_sequence('shardbus.dead_letters', 'number'), $1)",
                 {letters->last()});
     }
-    // An archive has no floor, but none that matters to it was above its highest epoch.
+    // An archive has no floor; see "The floor of epochs" in ../README.md.
     if (const std::int64_t epoch = std::exchange(highest_epoch_, 0); epoch > 0)
       db_.script(raise_epoch_floor_sql(static_cast<std::uint64_t>(epoch)).c_str());
     db_.script("COMMIT");

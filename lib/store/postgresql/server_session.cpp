@@ -99,6 +99,7 @@ class ServerSession final : public Session {
     return leases;
   }
 
+  // Like every write, it locks `leases` first, so that a cut-over does not miss it.
   std::uint64_t raise_epoch_floor(const std::string& name, std::uint64_t at_least) override {
     Rows highest = db_->query(
         "SELECT greatest(max(epoch), $2::bigint) FROM shardbus.leases WHERE type = $1::bigint",
@@ -106,8 +107,8 @@ class ServerSession final : public Session {
     highest.next();
     const std::string sql =
         "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; CALL shardbus.begin_write(" +
-        db_->run_check() + " + " + std::to_string(options_.timeout.count() * 3 / 4) + "); " +
-        raise_epoch_floor_sql(highest.u64(0));
+        db_->run_check() + " + " + std::to_string(options_.timeout.count() * 3 / 4) +
+        "); LOCK TABLE shardbus.leases IN ROW SHARE MODE; " + raise_epoch_floor_sql(highest.u64(0));
     db_->script(sql.c_str());
     return highest.u64(0);
   }

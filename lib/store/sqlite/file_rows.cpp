@@ -229,7 +229,7 @@ class FileRows final : public RowDatabase {
             "INSERT INTO leases VALUES (?1, ?2, ?3, 0, x'', 0, 0, 0) ON CONFLICT (type, shard) "
             "DO UPDATE SET epoch = max(epoch, ?3), held = 0",
             {of, numbers[0], numbers[1]});
-        // An archive has no floor, but none that matters to it was above its highest epoch.
+        // An archive has no floor; see "The floor of epochs" in ../README.md.
         raise_epoch_floor(db_, static_cast<std::uint64_t>(std::max<std::int64_t>(numbers[1], 0)));
         return false;
       case Table::partitions:

@@ -1,0 +1,112 @@
+"""The floor of epochs, which tells the writes before a subscription's start from later ones."""
+
+import contextlib
+
+import pytest
+import shardbus
+from archives import archive, await_row, kept, operate, remove
+from cluster import PATIENT, Cluster
+from postgres import Postgres
+from rooms import TIMEOUT, Brief, post
+from waiting import wait_until
+
+
+def late(**options):
+    return archive("late", "brief", after="now", on_notice="note", **options)
+
+
+class Databases:
+    def __init__(self, postgres, node, first):
+        self.postgres, self.node, self.urls = postgres, node, {"first": first}
+
+    def sql(self, name, text):
+        return self.postgres.sql(text, self.urls[name])
+
+    def order(self, *words):
+        wait_until(lambda: self.node.ctl("store", *words, "--store", self.urls["first"])
+                   .returncode == 0, f"store {words} succeeds", TIMEOUT)
+
+    def add(self, name, url=None):
+        self.urls[name] = url or self.postgres.new_database()
+        self.order("add", name, self.urls[name].replace(f":{self.postgres.password}", ""))
+        self.node.daemon.wait_for_line(f"database={name}")
+
+    def floor(self, name):
+        ((found,),) = self.sql(name, "SELECT epoch_floor FROM shardbus.history")
+        return int(found)
+
+    def serve(self, *texts):
+        """Each call leases the source's shards again."""
+        self.node.restart(kill=False)
+        with shardbus.Worker(self.node.address, [Brief]):
+            for name in "abcdefgh":
+                post(self.node.client.entity("brief", name), *texts)
+
+    @contextlib.contextmanager
+    def changed_without_a_start(self):
+        self.serve(1, 2)
+        with shardbus.Worker(self.node.address, [Brief, late(to="former")]):
+            operate(self.node, "wait", "late", "brief")
+            operate(self.node, "pause", "late", "brief")
+        self.node.restart(kill=False)
+        self.sql("first", "ALTER TABLE shardbus.history ADD CONSTRAINT stuck CHECK (false) "
+                          "NOT VALID")
+        with shardbus.Worker(self.node.address, [late(buckets=1)]):
+            await_row(self.node, "late", state="paused")
+            operate(self.node, "recheck", "late", "brief")  # it is stored after the change
+        self.node.restart(kill=False)
+        yield
+        self.sql("first", "ALTER TABLE shardbus.history DROP CONSTRAINT stuck")
+
+
+@pytest.fixture(name="databases")
+def fixture_databases(postgres, monkeypatch):
+    monkeypatch.setenv("PGPASSWORD", postgres.password)
+    first = postgres.new_database()
+    with Cluster(*PATIENT, "--store", first) as cluster:
+        yield Databases(postgres, *cluster.start("a"), first)
+
+
+def test_all_databases_of_the_source_get_its_highest_epoch_and_moves_carry_that(databases):
+    databases.serve(1)
+    databases.add("second")
+    databases.order("move", "brief", "--to", "second")
+    databases.serve(2)
+    ((highest,),) = databases.sql("second", "SELECT max(epoch) FROM shardbus.leases")
+    shardbus.Worker(databases.node.address, [late()]).start(TIMEOUT).stop()
+    databases.add("third")
+    databases.order("move", "brief", "--drop-source")
+    databases.order("move", "brief", "--to", "third")
+    assert [databases.floor(name) for name in databases.urls] == 3 * [int(highest)]
+
+
+def test_a_database_without_the_source_may_be_down(databases, monkeypatch, tmp_path):
+    with Postgres() as other:
+        passwords = tmp_path / "passwords"
+        passwords.write_text(f"*:{other.port}:*:*:{other.password}\n"
+                             f"*:*:*:*:{databases.postgres.password}\n")
+        passwords.chmod(0o600)
+        monkeypatch.delenv("PGPASSWORD")
+        monkeypatch.setenv("PGPASSFILE", str(passwords))
+        databases.serve(1)
+        databases.add("second", other.new_database().replace(f":{other.password}", ""))
+        other.stop()
+        shardbus.Worker(databases.node.address, [late()]).start(TIMEOUT).stop()
+        assert databases.floor("first") > 0
+
+
+def test_new_receivers_get_their_start_although_their_host_has_stopped(databases):
+    with databases.changed_without_a_start():
+        before = databases.floor("first")
+        databases.serve(3)
+    wait_until(lambda: databases.floor("first") > before, "the start is taken", TIMEOUT)
+
+
+def test_a_removal_before_new_receivers_have_their_start_hides_no_loss(databases):
+    node = databases.node
+    with databases.changed_without_a_start():
+        remove(node)
+        databases.serve(3, 4)
+    with shardbus.Worker(node.address, [Brief, late(buckets=1)]):
+        operate(node, "wait", "late", "brief")
+        assert kept(node, "late", "0") == 8 * ["(expired 4)"]
