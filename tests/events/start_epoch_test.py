@@ -2,10 +2,12 @@
 
 import contextlib
 
+import msgpack
 import pytest
 import shardbus
-from archives import archive, await_row, kept, operate, remove
+from archives import archive, kept, operate, remove
 from cluster import PATIENT, Cluster
+from daemons import ctl_json
 from postgres import Postgres
 from rooms import TIMEOUT, Brief, post
 from waiting import wait_until
@@ -35,6 +37,13 @@ class Databases:
         ((found,),) = self.sql(name, "SELECT epoch_floor FROM shardbus.history")
         return int(found)
 
+    def stored(self):
+        ((state,),) = self.sql("first", "SELECT encode(state, 'hex') FROM shardbus.entities "
+                                        "JOIN shardbus.types USING (type) "
+                                        "WHERE name = '$subscriptions'")
+        (fields,), *_ = msgpack.unpackb(bytes.fromhex(state), strict_map_key=False)
+        return {"removed": fields[12], "confirmed": fields[14], "start": fields[16]}
+
     def serve(self, *texts):
         """Each call leases the source's shards again."""
         self.node.restart(kill=False)
@@ -52,9 +61,7 @@ class Databases:
         self.sql("first", "ALTER TABLE shardbus.history ADD CONSTRAINT stuck CHECK (false) "
                           "NOT VALID")
         with shardbus.Worker(self.node.address, [late(buckets=1)]):
-            await_row(self.node, "late", state="paused")
-            operate(self.node, "recheck", "late", "brief")  # it is stored after the change
-        self.node.restart(kill=False)
+            wait_until(lambda: self.stored()["start"] is None, "the change is stored", TIMEOUT)
         yield
         self.sql("first", "ALTER TABLE shardbus.history DROP CONSTRAINT stuck")
 
@@ -95,11 +102,26 @@ def test_a_database_without_the_source_may_be_down(databases, monkeypatch, tmp_p
         assert databases.floor("first") > 0
 
 
-def test_new_receivers_get_their_start_although_their_host_has_stopped(databases):
+def test_a_move_carries_the_floor_of_a_new_timeline(databases):
+    databases.serve(1)
+    databases.add("second")
+    assert databases.node.stop() == 0
+    ctl_json("store", "accept", "--yes", "--store", databases.urls["first"])
+    ctl_json("store", "move", "brief", "--to", "second", "--store", databases.urls["first"])
+    ((accepted,),) = databases.sql("first", "SELECT accepted_s FROM shardbus.history")
+    assert databases.floor("second") >= 1000 * int(accepted) > 0
+
+
+@pytest.mark.parametrize("removed", [False, True])
+def test_new_receivers_get_their_start_although_their_host_has_stopped(databases, removed):
     with databases.changed_without_a_start():
-        before = databases.floor("first")
-        databases.serve(3)
-    wait_until(lambda: databases.floor("first") > before, "the start is taken", TIMEOUT)
+        if removed:
+            remove(databases.node)
+        else:
+            databases.node.restart(kill=False)
+    wait_until(lambda: databases.stored()["start"], "the start is stored", TIMEOUT)
+    assert databases.stored() == {"removed": removed, "confirmed": not removed,
+                                  "start": databases.floor("first")}
 
 
 def test_a_removal_before_new_receivers_have_their_start_hides_no_loss(databases):

@@ -1,5 +1,7 @@
 #include "core/subscription/registry.hpp"
 
+#include <utility>
+
 #include "base/hash.hpp"
 #include "wire/fields.hpp"
 
@@ -164,9 +166,14 @@ const Subscription* Registry::find(std::string_view receiver, std::string_view s
   return found == all_.end() ? nullptr : &*found;
 }
 
+Subscription* Registry::find(std::string_view receiver, std::string_view source) {
+  const Subscription* const found = std::as_const(*this).find(receiver, source);
+  return found == nullptr ? nullptr : &all_[found->number - 1];
+}
+
 Subscription* Registry::find_live(std::string_view receiver, std::string_view source) {
-  const Subscription* const found = find(receiver, source);
-  return found == nullptr || found->removed ? nullptr : &all_[found->number - 1];
+  Subscription* const found = find(receiver, source);
+  return found == nullptr || found->removed ? nullptr : found;
 }
 
 Status Registry::declare(const std::string& receiver, const std::string& source,

@@ -65,6 +65,7 @@ class Registry {
   [[nodiscard]] const std::vector<Subscription>& all() const { return all_; }
   // It may be a removed one.
   [[nodiscard]] const Subscription* find(std::string_view receiver, std::string_view source) const;
+  Subscription* find(std::string_view receiver, std::string_view source);
   Subscription* find_live(std::string_view receiver, std::string_view source);
 
   // Errors: exhausted.

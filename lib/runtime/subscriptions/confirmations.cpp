@@ -35,8 +35,13 @@ bool Confirmations::is_confirmed(const Key& key) const {
   return stored != nullptr && !stored->removed && stored->confirmed;
 }
 
+bool Confirmations::lacks_start(const Key& key) const {
+  const Subscription* const stored = keeper_.registry().find(key.first, key.second);
+  return stored != nullptr && stored->lacks_start();
+}
+
 bool Confirmations::is_complete(const Key& key) const {
-  return is_confirmed(key) && !keeper_.registry().find(key.first, key.second)->lacks_start();
+  return is_confirmed(key) && !lacks_start(key);
 }
 
 void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
@@ -50,10 +55,16 @@ void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
   attempt->spec = spec;
 }
 
-void Confirmations::want_missing_starts() {
+// A host that has left must not declare a subscription again once that is removed.
+void Confirmations::review() {
+  const auto former = std::exchange(hosted_, keeper_.hosted());
+  for (const auto& [key, attempt] : attempts_) {
+    if (former.contains(key) && !hosted_.contains(key)) attempt->wanted_until = parts_.context.now;
+  }
+  for (const auto& [key, spec] : hosted_) want(key, spec);
   for (const Subscription& one : keeper_.registry().all()) {
     const Key key{one.receiver, one.source};
-    if (is_confirmed(key) && one.lacks_start() && !attempts_.contains(key))
+    if (one.lacks_start() && !attempts_.contains(key))
       attempts_[key] = std::make_shared<Attempt>(Attempt{key, one.spec, Time()});
   }
 }
@@ -86,16 +97,12 @@ runtime::HostVerdict Confirmations::judge(const std::string& receiver,
 }
 
 void Confirmations::step() {
-  if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes()) {
-    hosted_ = keeper_.hosted();
-    for (const auto& [key, spec] : hosted_) want(key, spec);
-    want_missing_starts();
-  }
+  if (std::exchange(seen_changes_, keeper_.changes()) != keeper_.changes()) review();
   std::erase_if(attempts_, [this](const auto& entry) {
     const auto& [key, attempt] = entry;
     const bool is_forgotten = attempt->wanted_until + kRemembered <= parts_.context.now;
     return is_complete(key) ||
-           (is_forgotten && !attempt->busy && !hosted_.contains(key) && !is_confirmed(key));
+           (is_forgotten && !attempt->busy && !hosted_.contains(key) && !lacks_start(key));
   });
   for (const auto& [key, attempt] : attempts_) {
     if (next_round(*attempt) > parts_.context.now) continue;
@@ -112,7 +119,7 @@ bool Confirmations::has_host(const Attempt& attempt) const {
 }
 
 Time Confirmations::next_round(const Attempt& attempt) const {
-  const bool is_wanted = has_host(attempt) || is_confirmed(attempt.key);
+  const bool is_wanted = has_host(attempt) || lacks_start(attempt.key);
   return is_wanted && !attempt.busy ? attempt.not_before : kNever;
 }
 
@@ -147,7 +154,7 @@ void Confirmations::on_unread(const AttemptPtr& attempt, const Status& error) {
 
 void Confirmations::on_read(const AttemptPtr& attempt) {
   attempt->is_marked = false;
-  if (is_complete(attempt->key) || (attempt->lacks_host && !is_confirmed(attempt->key)))
+  if (attempt->lacks_host ? !lacks_start(attempt->key) : is_complete(attempt->key))
     return end_round(*attempt, {});
   if (parts_.context.joining)
     return end_round(*attempt, {Errc::not_ready, "this node has not joined its cluster"});
@@ -159,7 +166,8 @@ void Confirmations::on_read(const AttemptPtr& attempt) {
   }
   const auto& [receiver, source] = attempt->key;
   const Subscription* const stored = keeper_.registry().find(receiver, source);
-  stored == nullptr || stored->removed ? declare(attempt) : take_census(attempt, *stored);
+  if (stored == nullptr || (stored->removed && !attempt->lacks_host)) return declare(attempt);
+  take_census(attempt, *stored);
 }
 
 void Confirmations::declare(const AttemptPtr& attempt) {
@@ -175,9 +183,9 @@ void Confirmations::declare(const AttemptPtr& attempt) {
 void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& stored) {
   const auto declaration = declaration_of(stored, keeper_.timeline());
   if (std::exchange(attempt->counted_for, declaration) != declaration) attempt->census = {};
-  auto counted = [this, attempt, lacks_start = stored.lacks_start()](const Status& known) {
+  auto counted = [this, attempt, takes_start = stored.lacks_start()](const Status& known) {
     if (!known) return end_round(*attempt, known);
-    lacks_start ? take_start(attempt) : confirm(attempt, std::nullopt);
+    takes_start ? take_start(attempt) : confirm(attempt, std::nullopt);
   };
   attempt->census.take(parts_, LeaseCensus::Of::sources_if_any, stored.source, std::move(counted));
 }
@@ -194,11 +202,11 @@ void Confirmations::take_start(const AttemptPtr& attempt) {
 
 void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64_t> start) {
   auto edit = [this, attempt, start](Registry& registry, std::int64_t /*now_ms*/) {
-    Subscription* const one = registry.find_live(attempt->key.first, attempt->key.second);
+    Subscription* const one = registry.find(attempt->key.first, attempt->key.second);
     if (one == nullptr || declaration_of(*one, keeper_.timeline()) != attempt->counted_for ||
-        parts_.context.has_member_before_0_4 || (attempt->lacks_host && !one->confirmed))
+        parts_.context.has_member_before_0_4)
       return Status();
-    one->confirmed = true;
+    if (!attempt->lacks_host && !one->removed) one->confirmed = true;
     if (one->lacks_start()) one->start = start;
     return Status();
   };

@@ -13,8 +13,8 @@ namespace shardbus::subscription {
 // Until then, events may be trimmed. Only `after=0` reports that as a gap, so only its hosts start
 // without a confirmation if that takes long.
 //
-// The subscription's start is stored with it. One that needs another start later, as for new
-// receivers, takes the same steps on every node, because its hosts have started and may stop.
+// The subscription's start is stored with it. Every node takes the same steps for one that lacks a
+// start, as after a change of its receivers, because its hosts may have stopped.
 class Confirmations {
  public:
   Confirmations(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
@@ -35,9 +35,10 @@ class Confirmations {
   using AttemptPtr = std::shared_ptr<Attempt>;
 
   [[nodiscard]] bool is_confirmed(const Key& key) const;
+  [[nodiscard]] bool lacks_start(const Key& key) const;
   [[nodiscard]] bool is_complete(const Key& key) const;
   void want(const Key& key, const SubscriptionSpec& spec);
-  void want_missing_starts();
+  void review();
   [[nodiscard]] bool has_host(const Attempt& attempt) const;
   [[nodiscard]] Time next_round(const Attempt& attempt) const;
   void on_unread(const AttemptPtr& attempt, const Status& error);

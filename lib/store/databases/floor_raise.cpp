@@ -19,11 +19,10 @@ class FloorRaise : public std::enable_shared_from_this<FloorRaise> {
   // The first database also has the leases of the type's former shard counts.
   void step() {
     homes_.insert(0);
-    const auto lacks_floor = [this](std::uint32_t home) {
-      const auto found = raised_.find(home);
-      return found == raised_.end() || found->second < floor_;
-    };
-    const auto next = std::ranges::find_if(homes_, lacks_floor);
+    // Only a visit to each shows the highest epoch, so second visits come last.
+    auto next = std::ranges::find_if(homes_, [this](auto home) { return !raised_.contains(home); });
+    if (next == homes_.end())
+      next = std::ranges::find_if(homes_, [this](auto home) { return raised_.at(home) < floor_; });
     if (next == homes_.end()) return is_located_ ? done_(floor_) : locate();
     if (--calls_left_ < 0) {
       return done_(

@@ -6,8 +6,11 @@
 
 namespace shardbus::store::postgresql {
 
+// The one that the next grant would find. On a new timeline, that grant raises the stored one.
 inline std::uint64_t read_epoch_floor(Connection& db) {
-  Rows row = db.query("SELECT max(epoch_floor) FROM shardbus.history");
+  Rows row = db.query(
+      "SELECT max(greatest(epoch_floor, CASE WHEN timeline <> shardbus.timeline() "
+      "THEN shardbus.now_ms() END)) FROM shardbus.history");
   return row.next() ? row.u64(0) : 0;
 }
 
