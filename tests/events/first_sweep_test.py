@@ -80,11 +80,14 @@ def test_a_removal_before_the_source_has_a_host_hides_no_loss(postgres, after):
 
 
 def back_up_a_start(folder):
-    """The fixture with a start and a former route was written by this."""
+    """The fixture with a start and a former receiver's origin was written by this."""
     url = f"sqlite:{folder}/db"
     with serving(url) as node:
         post(node.client.entity("brief", "earlier"), 1, 2)
-        add_and_remove(node, archive("late", "brief", after="now", to="first"))
+        with shardbus.Worker(node.address, [archive("late", "brief", after="now", to="first")]):
+            post(node.client.entity("brief", "earlier"), 3, 4)
+            await_row(node, "late", state="running", sources=0)
+        remove(node)
     with Cluster(*PATIENT, "--store", url) as cluster:
         (node,) = cluster.start("a")
         with shardbus.Worker(node.address, [archive("late", "brief", after="now")]):
@@ -102,39 +105,7 @@ def test_a_restored_backup_knows_its_start_and_its_former_receivers(tmp_path, po
     with serving(url) as node:
         post(node.client.entity("brief", "born"), 1, 2)
         assert_only_later_losses_are_reported(
-            node, archive("late", "brief", after="now", on_notice="note"))
-        remove(node)
-        with shardbus.Worker(node.address, [archive("late", "brief", after="now", to="first",
-                                                    on_notice="note")]):
-            operate(node, "wait", "late", "brief")
-            assert sorted(kept(node, "late", "first")) == ["(expired 2)", "next", "next"]
-
-
-def test_a_receiver_that_returns_is_told_what_it_has_missed(tmp_path):
-    @contextlib.contextmanager
-    def receiver(to):
-        late = archive("late", "brief", after="now", to=to, on_notice="note")
-        with shardbus.Worker(node.address, [late]):
-            post(node.client.entity("brief", f"for {to}"), to)
-            wait_until(lambda: to in kept(node, "late", to), f"{to} is the receiver", TIMEOUT)
-            operate(node, "wait", "late", "brief")
-            await_row(node, "late", state="running", sources=0)
-            yield
-        await_row(node, "late", state="no_receiver")
-
-    with serving(f"sqlite:{tmp_path}/db") as node:
-        born = node.client.entity("brief", "born")
-        post(node.client.entity("brief", "earlier"), 1, 2)
-        with receiver("first"):
-            pass
-        with receiver("second"):
-            post(born, "a", "b", "c", "d")
-            wait_until(lambda: revisions(born, after="oldest") == [4], "it is trimmed", TIMEOUT)
-        with shardbus.Worker(node.address, [archive("late", "brief", after="now", to="first",
-                                                    on_notice="note")]):
-            wait_until(lambda: "d" in kept(node, "late", "first"), "it has returned", TIMEOUT)
-            operate(node, "wait", "late", "brief")
-            assert sorted(kept(node, "late", "first")) == ["(expired 3)", "d", "first", "second"]
+            node, archive("late", "brief", after="now", on_notice="note"), earlier=["4"])
 
 
 def test_a_backlog_of_former_receivers_invents_no_loss(tmp_path):

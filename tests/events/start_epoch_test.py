@@ -13,8 +13,8 @@ from rooms import TIMEOUT, Brief, post
 from waiting import wait_until
 
 
-def late(**options):
-    return archive("late", "brief", after="now", on_notice="note", **options)
+def late(after="now"):
+    return archive("late", "brief", after=after, to="all", on_notice="note")
 
 
 class Databases:
@@ -54,13 +54,13 @@ class Databases:
     @contextlib.contextmanager
     def changed_without_a_start(self):
         self.serve(1, 2)
-        with shardbus.Worker(self.node.address, [Brief, late(to="former")]):
+        with shardbus.Worker(self.node.address, [Brief, late("oldest")]):
             operate(self.node, "wait", "late", "brief")
             operate(self.node, "pause", "late", "brief")
         self.node.restart(kill=False)
         self.sql("first", "ALTER TABLE shardbus.history ADD CONSTRAINT stuck CHECK (false) "
                           "NOT VALID")
-        with shardbus.Worker(self.node.address, [late(buckets=1)]):
+        with shardbus.Worker(self.node.address, [late()]):
             wait_until(lambda: self.stored()["start"] is None, "the change is stored", TIMEOUT)
         yield
         self.sql("first", "ALTER TABLE shardbus.history DROP CONSTRAINT stuck")
@@ -113,7 +113,7 @@ def test_a_move_carries_the_floor_of_a_new_timeline(databases):
 
 
 @pytest.mark.parametrize("removed", [False, True])
-def test_new_receivers_get_their_start_although_their_host_has_stopped(databases, removed):
+def test_another_after_gets_its_start_although_its_host_has_stopped(databases, removed):
     with databases.changed_without_a_start():
         if removed:
             remove(databases.node)
@@ -124,11 +124,11 @@ def test_new_receivers_get_their_start_although_their_host_has_stopped(databases
                                   "start": databases.floor("first")}
 
 
-def test_a_removal_before_new_receivers_have_their_start_hides_no_loss(databases):
+def test_a_removal_before_another_after_has_its_start_hides_no_loss(databases):
     node = databases.node
     with databases.changed_without_a_start():
         remove(node)
         databases.serve(3, 4)
-    with shardbus.Worker(node.address, [Brief, late(buckets=1)]):
+    with shardbus.Worker(node.address, [Brief, late()]):
         operate(node, "wait", "late", "brief")
-        assert kept(node, "late", "0") == 8 * ["(expired 4)"]
+        assert kept(node, "late", "all") == 8 * ["(expired 4)"]

@@ -193,9 +193,10 @@ std::optional<Origin> Origin::decode(const store::Reminder& row) {
   if (items < 3 || in.uint() != kRowFormat) return std::nullopt;
   origin.revision = in.uint();
   origin.after = static_cast<SubscriptionSpec::After>(in.uint(2));
-  if (items > 3) {
-    origin.provisional = in.boolean();
-    in.skip(items - 4);
+  origin.provisional = items > 3 && in.boolean();
+  if (items > 4) {
+    origin.delivered = in.uint();
+    in.skip(items - 5);
   }
   return in.ok() ? std::optional(std::move(origin)) : std::nullopt;
 }
@@ -203,11 +204,14 @@ std::optional<Origin> Origin::decode(const store::Reminder& row) {
 store::Reminder Origin::row() const {
   store::Reminder stored{name, kPositionRowsFrom + 1, 0, "$origin"};
   wire::Writer out(stored.payload);
-  out.array(provisional ? 4 : 3);
+  const std::uint32_t without_delivered = provisional ? 4 : 3;
+  const std::uint32_t items = delivered > revision ? 5 : without_delivered;
+  out.array(items);
   out.uint(kRowFormat);
   out.uint(revision);
   out.uint(static_cast<std::uint64_t>(after));
-  if (provisional) out.boolean(true);
+  if (items > 3) out.boolean(provisional);
+  if (items > 4) out.uint(delivered);
   return stored;
 }
 

@@ -85,6 +85,12 @@ struct Origin {
   static std::string name_for(std::string_view receiver_type, std::string_view receiver_id);
   static std::optional<Origin> decode(const store::Reminder& row);
   [[nodiscard]] store::Reminder row() const;
+  // Another `after` replaces a provisional one.
+  [[nodiscard]] bool holds_for(SubscriptionSpec::After wanted) const {
+    return !provisional || after == wanted;
+  }
+  // No receiver that takes this one's place is owed the events up to here.
+  [[nodiscard]] std::uint64_t settled() const { return std::max(revision, delivered); }
   friend bool operator==(const Origin&, const Origin&) = default;
 
   std::string name{};
@@ -92,6 +98,8 @@ struct Origin {
   SubscriptionSpec::After after{};  // which has chosen it
   // The receiver has not begun. It may begin earlier, but is owed all events after the revision.
   bool provisional = false;
+  std::uint64_t delivered = 0;  // or skipped, or reported as lost
+  bool is_unsaved = false;      // its row lacks that
 };
 inline bool is_origin_row(const store::Reminder& row) {
   return row.due_ms == kPositionRowsFrom + 1;

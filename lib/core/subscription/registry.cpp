@@ -8,12 +8,7 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kRequiredElements = 14, kSubscriptionElements = 18;
-constexpr std::uint32_t kFormerRoutesMax = 64;
-
-std::uint64_t route_of(const SubscriptionSpec& spec) {
-  return fnv1a64(std::to_string(spec.buckets) + (spec.to ? " " + *spec.to : ""));
-}
+constexpr std::uint32_t kRequiredElements = 14, kSubscriptionElements = 17;
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
   const std::uint32_t elements = in.array();
@@ -34,10 +29,8 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.epoch = in.uint(UINT64_MAX);
   one.confirmed = elements > kRequiredElements && in.boolean();
   one.has_origins = elements > kRequiredElements + 1 && in.uint(2) == 1;
-  if (elements > kRequiredElements + 2 && !in.take_nil()) one.start = in.uint(UINT64_MAX);
   if (elements < kSubscriptionElements) return;
-  wire::read_list(in, kFormerRoutesMax, one.former_routes,
-                  [&in](std::uint64_t& route) { route = in.uint(UINT64_MAX); });
+  if (!in.take_nil()) one.start = in.uint(UINT64_MAX);
   in.skip(elements - kSubscriptionElements);
 }
 
@@ -60,8 +53,6 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.boolean(one.confirmed);
   out.uint(one.has_origins ? 1 : 0);
   one.start ? out.uint(*one.start) : out.nil();
-  out.array(one.former_routes.size());
-  for (const std::uint64_t route : one.former_routes) out.uint(route);
 }
 
 bool knows_all(const std::vector<DatabaseServer>& servers) {
@@ -102,18 +93,8 @@ void Subscription::end_sweep() {
   has_origins = true;
 }
 
-// The former routes have no start. To forget them would hide a loss, where they may invent one.
 void Subscription::doubt_origins() {
   has_origins = false;
-}
-
-// A source has one origin for each receiver, and another `after` replaces a provisional one.
-void Subscription::change_origins(const SubscriptionSpec& next) {
-  if (has_origins) former_routes.push_back(route_of(spec));
-  if (next.after != spec.after) former_routes.clear();
-  has_origins = std::erase(former_routes, route_of(next)) > 0;
-  if (former_routes.size() > kFormerRoutesMax) former_routes.erase(former_routes.begin());
-  start.reset();
 }
 
 // A restored registry has forgotten generations that cursors in other databases still have.
@@ -193,10 +174,13 @@ Status Registry::declare(const std::string& receiver, const std::string& source,
     one.paused = one.confirmed = false;
     one.epoch = 0;
   }
-  const bool moves_origins =
-      one.spec.to != spec.to || one.spec.buckets != spec.buckets || one.spec.after != spec.after;
-  if (moves_origins) one.change_origins(spec);
-  if (is_new || moves_origins) one.begin_sweep();
+  const bool changes_after = one.spec.after != spec.after;
+  if (changes_after) {
+    one.doubt_origins();
+    one.start.reset();
+  }
+  if (is_new || changes_after || one.spec.to != spec.to || one.spec.buckets != spec.buckets)
+    one.begin_sweep();
   one.spec = spec;
   return {};
 }

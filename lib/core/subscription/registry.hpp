@@ -22,8 +22,6 @@ struct Subscription {
   void end_sweep();
   // For when a database may have lost some.
   void doubt_origins();
-  // For a `next` whose sources begin elsewhere, or have other receivers.
-  void change_origins(const SubscriptionSpec& next);
   void replay(std::int64_t now_ms);
   // For each lease of the source's first shard. If an epoch was left out, its holder may not have
   // known the subscription, and so may have written events without marks.
@@ -42,13 +40,12 @@ struct Subscription {
   bool removed = false;
   std::uint64_t epoch = 0;  // the highest one that was noted
   bool confirmed = false;   // each later event of its source is committed with a mark
-  // A sweep has given each source an origin for its present receiver. So one without an origin is
-  // younger than that.
+  // A sweep has given each source an origin, for whichever receiver it had. So one without an
+  // origin is younger than that.
   bool has_origins = false;
   // The floor of the source's epochs from the confirmation on; see EpochFloor. It tells the younger
   // sources apart whenever `has_origins` does not. `after=0` needs none.
   std::optional<std::uint64_t> start{};
-  std::vector<std::uint64_t> former_routes{};  // hashes of `to` and `buckets` that have origins
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers

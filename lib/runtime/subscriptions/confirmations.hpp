@@ -14,7 +14,7 @@ namespace shardbus::subscription {
 // without a confirmation if that takes long.
 //
 // The subscription's start is stored with it. Every node takes the same steps for one that lacks a
-// start, as after a change of its receivers, because its hosts may have stopped.
+// start, as when its `after` has changed, because its hosts may have stopped.
 class Confirmations {
  public:
   Confirmations(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}

@@ -235,10 +235,11 @@ void Flow::read(std::uint32_t database) {
 void Flow::on_slice(const LanePtr& lane, std::uint64_t committed, JournalSlice slice) {
   DurableShard& shard = lane->record.shard;
   if (shard.epoch != lane->epoch) return queue(lane);
+  marks_.origins().inherit(lane->record, subscription_);
   const Source source{subscription_, mark_of(*lane), committed,
-                      Marks::origin(lane->record, subscription_)};
+                      Origins::find(lane->record, subscription_)};
   Plan plan = plan_delivery(source, lane->progress, std::move(slice));
-  if (plan.origin) marks_.set_origin(lane->record, subscription_, *plan.origin);
+  if (plan.origin) marks_.origins().set(lane->record, subscription_, *plan.origin);
   if (!plan.needs_lease_check) return act(lane, committed, std::move(plan));
   std::size_t bytes = 0;
   for (const store::Event& event : plan.events) bytes += sizeof event + event.data.size();
@@ -350,6 +351,7 @@ void Flow::on_progress(Lane& lane, std::uint64_t revision, std::int64_t time_ms)
   const bool is_urgent = suspended_ || mark.failure || revision < mark.acknowledged;
   lane.backoff.on_progress();
   lane.delivered = mark.acknowledged = revision;
+  Origins::note_delivered(lane.record, subscription_, revision);
   mark.since_ms = std::max(mark.since_ms, time_ms);
   mark.failure.reset();
   const bool stays = lane.lingers || revision < lane.record.stored.revision;

@@ -3,18 +3,6 @@
 #include "wire/text.hpp"
 
 namespace shardbus::subscription {
-namespace {
-
-std::string origin_name(const Record& record, const Subscription& subscription) {
-  return Origin::name_for(subscription.receiver, subscription.receiver_of(record.id));
-}
-
-bool lacks_origin(Record& record, const Subscription& subscription) {
-  const Origin* const known = Marks::origin(record, subscription);
-  return known == nullptr || (known->provisional && known->after != subscription.spec.after);
-}
-
-}  // namespace
 
 // A removed subscription may return. It does without an origin only where its sweep and the
 // write's epoch will both show that the source is younger.
@@ -25,7 +13,7 @@ void Marks::before_change(Record& record) {
       if (!one.removed) {
         ensure(record, one);
       } else if (!keeper_.trusts_origins(one) || !one.precedes(record.shard.epoch)) {
-        ensure_origin(record, one);
+        origins_.ensure(record, one);
       }
     }
   }
@@ -35,7 +23,7 @@ void Marks::before_change(Record& record) {
 // Once a sweep is over, a source without a mark has delivered everything.
 void Marks::ensure(Record& record, const Subscription& subscription) {
   const bool has_mark = EntityPositions::find(record, subscription.receiver) != nullptr;
-  if (!has_mark || subscription.sweep_from) ensure_origin(record, subscription);
+  if (!has_mark || subscription.sweep_from) origins_.ensure(record, subscription);
   if (has_mark) return;
   const std::uint64_t revision = record.stored.revision;
   Mark mark{subscription.receiver, subscription.number, parts_.now_ms(),
@@ -46,54 +34,23 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
   EntityPositions::of(record).marks.push_back({std::move(mark)});
 }
 
-// A node that does not know the subscription trims without regard to it, even under a mark. Before
-// the first delivery, only an origin shows whether the receiver was owed those events.
-void Marks::ensure_origin(Record& record, const Subscription& subscription) {
-  const SubscriptionSpec::After after = subscription.spec.after;
-  if (after == SubscriptionSpec::After::zero || !lacks_origin(record, subscription)) return;
-  std::uint64_t revision = record.stored.revision;
-  if (keeper_.trusts_origins(subscription)) {
-    revision = 0;
-  } else if (subscription.precedes(record.epoch)) {
-    // A mark without an origin is for former receivers, or from the time of a damaged registry.
-    const auto* const marked = EntityPositions::find(record, subscription.receiver);
-    revision = marked == nullptr ? 0 : marked->mark.intact;
-  }
-  set_origin(record, subscription, {.revision = revision, .after = after, .provisional = true});
-}
-
 // Events that are spared for another subscription could be trimmed before the sweep comes.
 void Marks::spare_for_oldest(Record& record) {
   for (const Subscription& one : keeper_.registry().all()) {
     if (one.sweep_from && !one.removed && one.spec.after == SubscriptionSpec::After::oldest &&
-        one.source == record.shard.type() && lacks_origin(record, one))
+        one.source == record.shard.type() && Origins::is_missing(record, one))
       ensure(record, one);
   }
 }
 
 void Marks::doubt(Record& record, const Subscription& subscription) {
-  ensure_origin(record, subscription);
+  origins_.ensure(record, subscription);
   ensure(record, subscription);
   auto& [mark, lane] = *EntityPositions::find(record, subscription.receiver);
   mark.number = subscription.number;
   mark.acknowledged = 0;
   lane.reset();
   put_row(parts_.table, record, mark.row());
-}
-
-Origin* Marks::origin(Record& record, const Subscription& subscription) {
-  std::vector<Origin>& origins = EntityPositions::of(record).origins;
-  if (origins.empty()) return nullptr;
-  const auto found = std::ranges::find(origins, origin_name(record, subscription), &Origin::name);
-  return found == origins.end() ? nullptr : &*found;
-}
-
-void Marks::set_origin(Record& record, const Subscription& subscription, Origin value) {
-  Origin* own = origin(record, subscription);
-  if (own == nullptr) own = &EntityPositions::of(record).origins.emplace_back();
-  value.name = origin_name(record, subscription);
-  *own = std::move(value);
-  put_row(parts_.table, record, own->row());
 }
 
 Status Marks::unpark(Record& record, const Delivery& command, std::string_view notice,
@@ -134,6 +91,7 @@ Status Marks::unpark(Record& record, const Delivery& command, std::string_view n
 }
 
 void Marks::save(Record& record, const Mark& mark) {
+  origins_.save(record);
   put_row(parts_.table, record, mark.row());
   trim(record, trim_limit(record, mark.trim_to));
 }
@@ -151,6 +109,7 @@ void Marks::remove(Record& record, const std::string& receiver) {
   std::erase_if(EntityPositions::of(record).marks,
                 [&mark](const auto& one) { return one.mark.receiver == mark.receiver; });
   remove_row(parts_.table, record, mark.row().name);
+  origins_.save(record);
   const std::uint64_t before_newest = std::max<std::uint64_t>(record.stored.revision, 1) - 1;
   trim(record, trim_limit(record, std::min(mark.trim_to, before_newest)));
 }
@@ -173,6 +132,7 @@ std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted) {
 std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted, std::int64_t now_ms) {
   if (wanted == 0) return 0;
   spare_for_oldest(record);
+  origins_.save(record);
   std::list<EntityPositions::Marked>& marks = EntityPositions::of(record).marks;
   std::uint64_t allowed = wanted;
   for (const auto& one : marks) allowed = std::min(allowed, one.mark.trim_limit(wanted, now_ms));
@@ -188,6 +148,7 @@ std::uint64_t Marks::trim_limit(Record& record, std::uint64_t wanted, std::int64
 }
 
 void Marks::on_purged(Record& record) {
+  origins_.save(record);
   for (auto& [mark, lane] : EntityPositions::of(record).marks) {
     mark = {mark.receiver, mark.number, mark.since_ms, mark.acknowledged};  // an error may quote it
     mark.erased = record.stored.revision;

@@ -1,7 +1,7 @@
 // The stored side of a source: its marks, and the events that they keep from being trimmed.
 #pragma once
 
-#include "runtime/subscriptions/registry_keeper.hpp"
+#include "runtime/subscriptions/origins.hpp"
 
 namespace shardbus::subscription {
 
@@ -12,9 +12,7 @@ class Marks {
 
   // Has the source ask its receiver what it lacks.
   void doubt(Record& record, const Subscription& subscription);
-  // Null if the source has none for its present receiver.
-  static Origin* origin(Record& record, const Subscription& subscription);
-  void set_origin(Record& record, const Subscription& subscription, Origin value);
+  [[nodiscard]] const Origins& origins() const { return origins_; }
   // An operator's retry or skip. `notice` is the kind that the skip names, and empty for an event.
   // `generation` is the subscription's. Errors: invalid_argument.
   Status unpark(Record& record, const Delivery& command, std::string_view notice,
@@ -33,7 +31,6 @@ class Marks {
 
  private:
   void ensure(Record& record, const Subscription& subscription);
-  void ensure_origin(Record& record, const Subscription& subscription);
   void spare_for_oldest(Record& record);
   // `now_ms` decides which marks are too old to spare anything.
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted, std::int64_t now_ms);
@@ -41,6 +38,7 @@ class Marks {
 
   const Parts& parts_;
   const RegistryKeeper& keeper_;
+  const Origins origins_{parts_, keeper_};
 };
 
 }  // namespace shardbus::subscription

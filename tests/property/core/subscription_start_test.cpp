@@ -25,32 +25,16 @@ class SubscriptionOrigins : public testing::Test {
   Registry registry_;
 };
 
-TEST_F(SubscriptionOrigins, CountFromTheEndOfASweepUntilTheReceiversChange) {
+TEST_F(SubscriptionOrigins, CountFromTheEndOfASweepUntilAfterChanges) {
   EXPECT_FALSE(declare({.method = "record"}).has_origins);
   end_sweep();
   registry_.sweep_all();
   own().removed = true;
   EXPECT_TRUE(declare({.method = "keep"}).has_origins);
-  EXPECT_FALSE(declare({.method = "keep", .buckets = 2}).has_origins);
-}
-
-TEST_F(SubscriptionOrigins, CountAgainForReceiversThatReturn) {
-  declare({.to = "a"});
   end_sweep();
-  EXPECT_FALSE(declare({.to = "b"}).has_origins);
-  EXPECT_TRUE(declare({.to = "a"}).has_origins);
-  EXPECT_FALSE(declare({.to = "b"}).has_origins) << "its sweep had not ended";
-  declare({.after = After::oldest, .to = "b"});
-  EXPECT_FALSE(declare({.to = "a"}).has_origins);
-}
-
-TEST_F(SubscriptionOrigins, AreRememberedForTheLatestReceivers) {
-  for (std::uint32_t buckets = 1; buckets <= 100; ++buckets) {
-    declare({.buckets = buckets});
-    end_sweep();
-  }
-  EXPECT_TRUE(declare({.buckets = 36}).has_origins);
-  EXPECT_FALSE(declare({.buckets = 35}).has_origins);
+  EXPECT_TRUE(declare({.buckets = 2}).has_origins);
+  EXPECT_TRUE(own().is_sweeping());
+  EXPECT_FALSE(declare({.after = After::oldest, .buckets = 2}).has_origins);
 }
 
 TEST_F(SubscriptionOrigins, OutlastARestartOfADatabaseButNotItsRestore) {
@@ -69,21 +53,15 @@ TEST_F(SubscriptionOrigins, OutlastARestartOfADatabaseButNotItsRestore) {
   EXPECT_FALSE(outlast({}));
 }
 
-TEST_F(SubscriptionOrigins, TheStartLastsUntilTheReceiversChange) {
+TEST_F(SubscriptionOrigins, TheStartLastsUntilAfterChanges) {
   EXPECT_TRUE(declare({}).lacks_start());
   own().start = 3U;
   end_sweep();
   own().doubt_origins();
   own().removed = true;
   EXPECT_EQ(declare({}).start, 3U);
-  EXPECT_TRUE(declare({.to = "all"}).lacks_start());
-}
-
-TEST_F(SubscriptionOrigins, OfFormerReceiversOutlastADoubt) {
-  declare({.to = "a"});
-  end_sweep();
-  declare({.to = "b"}).doubt_origins();
-  EXPECT_TRUE(declare({.to = "a"}).has_origins);
+  EXPECT_EQ(declare({.to = "all"}).start, 3U);
+  EXPECT_TRUE(declare({.after = After::oldest}).lacks_start());
 }
 
 TEST_F(SubscriptionOrigins, OnlyAnEpochAboveTheStartIsLater) {

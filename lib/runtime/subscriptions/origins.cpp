@@ -1,0 +1,79 @@
+#include "runtime/subscriptions/origins.hpp"
+
+namespace shardbus::subscription {
+namespace {
+
+std::string origin_name(const Record& record, const Subscription& subscription) {
+  return Origin::name_for(subscription.receiver, subscription.receiver_of(record.id));
+}
+
+}  // namespace
+
+Origin* Origins::find(Record& record, const Subscription& subscription) {
+  std::vector<Origin>& origins = EntityPositions::of(record).origins;
+  if (origins.empty()) return nullptr;
+  const auto found = std::ranges::find(origins, origin_name(record, subscription), &Origin::name);
+  return found == origins.end() ? nullptr : &*found;
+}
+
+bool Origins::is_missing(Record& record, const Subscription& subscription) {
+  const Origin* const known = find(record, subscription);
+  return known == nullptr || !known->holds_for(subscription.spec.after);
+}
+
+void Origins::set(Record& record, const Subscription& subscription, Origin value) const {
+  Origin* own = find(record, subscription);
+  if (own == nullptr) own = &EntityPositions::of(record).origins.emplace_back();
+  value.name = origin_name(record, subscription);
+  value.delivered = own->settled();
+  *own = std::move(value);
+  put_row(parts_.table, record, own->row());
+}
+
+// A node that does not know the subscription trims without regard to it, even under a mark. Before
+// the first delivery, only an origin shows whether the receiver was owed those events.
+void Origins::ensure(Record& record, const Subscription& subscription) const {
+  const SubscriptionSpec::After after = subscription.spec.after;
+  inherit(record, subscription);
+  if (after == SubscriptionSpec::After::zero || !is_missing(record, subscription)) return;
+  std::uint64_t revision = record.stored.revision;
+  if (keeper_.trusts_origins(subscription)) {
+    revision = 0;
+  } else if (subscription.precedes(record.epoch)) {
+    // A mark without an origin is from another `after`, or from the time of a damaged registry.
+    const auto* const marked = EntityPositions::find(record, subscription.receiver);
+    revision = marked == nullptr ? 0 : marked->mark.intact;
+  }
+  set(record, subscription, {.revision = revision, .after = after, .provisional = true});
+}
+
+void Origins::inherit(Record& record, const Subscription& subscription) const {
+  const SubscriptionSpec::After after = subscription.spec.after;
+  if (after == SubscriptionSpec::After::zero) return;
+  const Origin* const own = find(record, subscription);
+  if (own != nullptr && !own->provisional) return;
+  const std::string prefix = Origin::name_for(subscription.receiver, "");
+  std::optional<std::uint64_t> settled;
+  for (const Origin& one : EntityPositions::of(record).origins) {
+    if (&one != own && one.name.starts_with(prefix) && one.holds_for(after))
+      settled = std::max(settled.value_or(0), one.settled());
+  }
+  if (!settled || (own != nullptr && own->holds_for(after) && *settled <= own->revision)) return;
+  set(record, subscription, {.revision = *settled, .after = after, .provisional = true});
+}
+
+void Origins::note_delivered(Record& record, const Subscription& subscription,
+                             std::uint64_t revision) {
+  Origin* const own = find(record, subscription);
+  if (own == nullptr || revision <= own->settled()) return;
+  own->delivered = revision;
+  own->is_unsaved = true;
+}
+
+void Origins::save(Record& record) const {
+  for (Origin& one : EntityPositions::of(record).origins) {
+    if (std::exchange(one.is_unsaved, false)) put_row(parts_.table, record, one.row());
+  }
+}
+
+}  // namespace shardbus::subscription

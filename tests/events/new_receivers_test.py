@@ -1,0 +1,84 @@
+"""After a change of `to` or `buckets`, the new receivers are told of what no receiver has had."""
+
+import contextlib
+
+import pytest
+import shardbus
+from archives import archive, await_row, broken, kept, operate, remove
+from rooms import TIMEOUT, post, revisions, serving
+from waiting import wait_until
+
+
+@pytest.fixture(name="node")
+def fixture_node(tmp_path):
+    with serving(f"sqlite:{tmp_path}/db") as node:
+        post(node.client.entity("brief", "earlier"), 1, 2)
+        yield node
+
+
+def write(node, name, *texts):
+    post(node.client.entity("brief", name), *texts)
+
+
+@contextlib.contextmanager
+def receiver(node, to, after="now", settles=True):
+    late = archive("late", "brief", after=after, to=to, on_notice="note")
+    with shardbus.Worker(node.address, [late]):
+        write(node, f"for {to}", "here")
+        wait_until(lambda: "here" in kept(node, "late", to), f"{to} is the receiver", TIMEOUT)
+        yield
+        if settles:
+            operate(node, "wait", "late", "brief")
+            await_row(node, "late", state="running", sources=0)
+    await_row(node, "late", state="no_receiver")
+
+
+def received(node, to, after="now"):
+    with receiver(node, to, after):
+        operate(node, "wait", "late", "brief")
+        return sorted(text for text in kept(node, "late", to) if text != "here")
+
+
+@pytest.mark.parametrize("after", ["now", "oldest"])
+@pytest.mark.parametrize("source", ["earlier", "born"])
+def test_what_was_trimmed_during_a_removal_is_reported(node, after, source):
+    with receiver(node, "first", after):
+        write(node, "quiet", 1, 2)
+    remove(node)
+    write(node, source, "lost", "lost")
+    expired = f"(expired {4 if source == 'earlier' else 2})"
+    assert received(node, "second", after) == [expired, "2"]
+
+
+def test_a_loss_that_the_former_receiver_has_not_accepted_is_reported(node):
+    with receiver(node, "first"):
+        pass
+    remove(node)
+    write(node, "earlier", "lost", "lost")
+    broken.add("expired")
+    try:
+        with receiver(node, "first", settles=False):
+            await_row(node, "late", state="running", parked=1)
+    finally:
+        broken.clear()
+    assert received(node, "second") == ["(expired 4)"]
+
+
+@pytest.mark.parametrize("after", ["now", "oldest"])
+def test_what_a_former_receiver_has_had_is_no_loss(node, after):
+    with receiver(node, "first", after):
+        write(node, "born", "a", "b", "c")
+    write(node, "born", "d")
+    wait_until(lambda: revisions(node.client.entity("brief", "born"), after="oldest") == [3, 4],
+               "it is trimmed", TIMEOUT)
+    assert received(node, "second", after) == ["c", "d"]
+
+
+def test_a_receiver_that_returns_is_told_of_the_gaps_in_the_sources_that_it_had(node):
+    with receiver(node, "first"):
+        write(node, "known", "k1", "k2")
+    with receiver(node, "second"):
+        write(node, "known", "k3", "k4", "k5", "k6")
+        write(node, "earlier", "e3", "e4")
+        write(node, "born", "b1", "b2")
+    assert received(node, "first") == ["(expired 5)", "b2", "e4", "k1", "k2", "k6"]
