@@ -4,8 +4,9 @@ import contextlib
 
 import pytest
 import shardbus
-from archives import archive, await_row, broken, kept, operate, remove
-from rooms import TIMEOUT, post, revisions, serving
+from archives import archive, await_kept, await_row, broken, kept, operate, remove
+from cluster import PATIENT, Cluster
+from rooms import TIMEOUT, Brief, post, revisions, serving
 from waiting import wait_until
 
 
@@ -50,18 +51,49 @@ def test_what_was_trimmed_during_a_removal_is_reported(node, after, source):
     assert received(node, "second", after) == [expired, "2"]
 
 
-def test_a_loss_that_the_former_receiver_has_not_accepted_is_reported(node):
-    with receiver(node, "first"):
+@contextlib.contextmanager
+def failing_on(text):
+    broken.add(text)
+    try:
+        yield
+    finally:
+        broken.clear()
+
+
+@pytest.mark.parametrize(("before", "after"), [("now", "now"), (0, "oldest")])
+def test_a_loss_that_the_former_receiver_has_not_accepted_is_reported(node, before, after):
+    with receiver(node, "first", before):
         pass
     remove(node)
     write(node, "earlier", "lost", "lost")
-    broken.add("expired")
-    try:
-        with receiver(node, "first", settles=False):
-            await_row(node, "late", state="running", parked=1)
-    finally:
-        broken.clear()
-    assert received(node, "second") == ["(expired 4)"]
+    with failing_on("expired"), receiver(node, "first", after, settles=False):
+        await_row(node, "late", state="running", parked=1)
+    assert received(node, "second", after) == ["(expired 4)"]
+
+
+def test_what_a_parked_receiver_has_had_before_a_crash_is_no_loss(tmp_path):
+    with Cluster(*PATIENT, "--store", f"sqlite:{tmp_path}/db", fixed=True) as cluster:
+        (node,) = cluster.start("a")
+        first = archive("late", "brief", after="now", to="first")
+        with shardbus.Worker(node.address, [Brief, first]):
+            write(node, "born", "a", "b", "c", "d")
+            await_kept(node, "late", "first", "abcd")
+            node.kill()
+        node.start()
+        cluster.worker(node, [Brief])
+        write(node, "born", "e")
+        with failing_on("e"), shardbus.Worker(node.address, [first]):
+            await_row(node, "late", parked=1)
+        assert revisions(node.client.entity("brief", "born"), after="oldest") == [4, 5]
+        assert received(node, "second") == ["d", "e"]
+
+
+def test_what_a_receiver_has_had_after_0_is_no_loss(node):
+    with receiver(node, "first"):
+        write(node, "born", "a", "b")
+    with receiver(node, "second", 0):
+        write(node, "born", "c", "d", "e", "f")
+    assert received(node, "third", "oldest") == ["f"]
 
 
 @pytest.mark.parametrize("after", ["now", "oldest"])

@@ -390,8 +390,10 @@ void Flow::park(const LanePtr& lane, std::uint64_t revision, std::string_view no
   // A sweep has the mark forget how far the receiver is.
   const Progress& progress = lane->progress;
   const bool starts_again = notice == "changed" || notice == "replayed";
-  if (!starts_again && progress.confirmed)
+  if (!starts_again && progress.confirmed) {
     mark.acknowledged = std::min(progress.cursor.at.revision, lane->record.committed_revision);
+    Origins::note_delivered(lane->record, subscription_, mark.acknowledged);
+  }
   Failure& failure = *mark.failure;
   failure.generation = subscription_.generation;
   std::string scratch;

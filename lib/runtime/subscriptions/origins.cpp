@@ -7,6 +7,10 @@ std::string origin_name(const Record& record, const Subscription& subscription) 
   return Origin::name_for(subscription.receiver, subscription.receiver_of(record.id));
 }
 
+bool belongs_to(const Origin& origin, const Subscription& subscription) {
+  return origin.name.starts_with(Origin::name_for(subscription.receiver, ""));
+}
+
 }  // namespace
 
 Origin* Origins::find(Record& record, const Subscription& subscription) {
@@ -25,7 +29,7 @@ void Origins::set(Record& record, const Subscription& subscription, Origin value
   Origin* own = find(record, subscription);
   if (own == nullptr) own = &EntityPositions::of(record).origins.emplace_back();
   value.name = origin_name(record, subscription);
-  value.delivered = own->settled();
+  value.delivered = own->provisional ? own->delivered : own->settled();
   *own = std::move(value);
   put_row(parts_.table, record, own->row());
 }
@@ -52,22 +56,25 @@ void Origins::inherit(Record& record, const Subscription& subscription) const {
   if (after == SubscriptionSpec::After::zero) return;
   const Origin* const own = find(record, subscription);
   if (own != nullptr && !own->provisional) return;
-  const std::string prefix = Origin::name_for(subscription.receiver, "");
   std::optional<std::uint64_t> settled;
   for (const Origin& one : EntityPositions::of(record).origins) {
-    if (&one != own && one.name.starts_with(prefix) && one.holds_for(after))
+    if (&one != own && belongs_to(one, subscription) && one.holds_for(after))
       settled = std::max(settled.value_or(0), one.settled());
   }
   if (!settled || (own != nullptr && own->holds_for(after) && *settled <= own->revision)) return;
   set(record, subscription, {.revision = *settled, .after = after, .provisional = true});
 }
 
+// With `after=0`, a receiver may have no origin. Then those of its predecessors stand in.
 void Origins::note_delivered(Record& record, const Subscription& subscription,
                              std::uint64_t revision) {
-  Origin* const own = find(record, subscription);
-  if (own == nullptr || revision <= own->settled()) return;
-  own->delivered = revision;
-  own->is_unsaved = true;
+  const Origin* const own = find(record, subscription);
+  for (Origin& one : EntityPositions::of(record).origins) {
+    const bool applies = own != nullptr ? &one == own : belongs_to(one, subscription);
+    if (!applies || revision <= one.settled()) continue;
+    one.delivered = revision;
+    one.is_unsaved = true;
+  }
 }
 
 void Origins::save(Record& record) const {
