@@ -6,7 +6,7 @@ import threading
 
 import pytest
 import shardbus
-from archives import add_and_remove, archive, await_row, kept, operate, remove
+from archives import archive, await_row, kept, operate, remove
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
 from rooms import TIMEOUT, Brief, Posts, post, revisions, serving
