@@ -256,6 +256,8 @@ shardbus_seeds(exit_unheard --subscriptions --splits --rollbacks --seed 87659354
 shardbus_seeds(erased_unbegun --subscriptions --splits --rollbacks --seed 844982962172 --seeds 1)
 # Here a source is isolated and the database fails over before the first sweep has reached it.
 shardbus_seeds(split_unswept --subscriptions --splits --rollbacks --seed 419918616205 --seeds 1)
+# Here a dead node's link gives an ask back to a shard whose route has already left that node.
+shardbus_seeds(returned_ask --subscriptions --splits --rollbacks --seed 104342276406 --seeds 1)
 
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)

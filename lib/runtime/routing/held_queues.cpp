@@ -75,13 +75,15 @@ void HeldQueues::put_back(const std::vector<std::string>& unsent) {
       held = {envelope, message.correlation.slot, ask->deadline, std::min(until, ask->deadline),
               Errc::expired};
     }
-    Shard& shard = type->shards[type->info->shard_of(message.id).value];
+    const ShardId id = type->info->shard_of(message.id);
+    Shard& shard = type->shards[id.value];
     const Raised accepted(context_.accepted, held.slot == 0);
     if (!take_room(held)) {
       held.ends_in = Errc::overloaded;
       refused.push_back(std::move(held));
     } else {
       ahead[&shard].push_back(std::move(held));
+      refilled_.emplace(type->index, id.value);
     }
   }
   for (auto& [shard, messages] : ahead) {

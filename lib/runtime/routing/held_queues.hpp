@@ -3,7 +3,9 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/asks/ask_table.hpp"
@@ -27,6 +29,10 @@ class HeldQueues {
   void put_back(const std::vector<std::string>& unsent);
   // How often that has found messages.
   [[nodiscard]] std::uint64_t put_backs() const { return put_backs_; }
+  // The types' indexes and the shards to which it has added some since the last call.
+  std::set<std::pair<std::size_t, std::uint32_t>> take_refilled() {
+    return std::exchange(refilled_, {});
+  }
   void on_new_type(Type& type);
   // The catalog has changed its number of shards.
   void reshard(Type& type);
@@ -67,6 +73,7 @@ class HeldQueues {
   Keeper keeper_;
   std::size_t held_total_ = 0;
   std::uint64_t put_backs_ = 0;
+  std::set<std::pair<std::size_t, std::uint32_t>> refilled_;
   std::size_t held_bytes_ = 0;
 };
 

@@ -296,6 +296,17 @@ void Router::release(Type& type, ShardId id) {
   }
 }
 
+// The route may have left the lost way already, and then none of its steps would release these.
+// One that leads to this node, although the shard has gone, still waits for the next owner.
+void Router::release_refilled() {
+  for (const auto& [index, id] : held_.take_refilled()) {
+    Type& type = shards_.types()[index];
+    if (id >= type.slots()) continue;
+    const Shard& shard = type.shards[id];
+    if (shard.route.via() != context_.self() || shard.region.takes()) release(type, ShardId{id});
+  }
+}
+
 void Router::send_held(Type& type, Shard& shard, const HeldMessage& held) {
   if (held.slot != 0 && asks_.slots().find(held.slot) == nullptr) return;  // ended meanwhile
   wire::Envelope envelope = wire::own_envelope(held.envelope);
@@ -461,6 +472,7 @@ void Router::on_admin(const wire::Message& message, NodeKey asker, std::uint64_t
 }
 
 void Router::tick() {
+  release_refilled();
   if (next_fence_check_ <= context_.now) check_fences();
   if (context_.now < next_sweep_) return;
   next_sweep_ = context_.now + kSweep;

@@ -93,6 +93,7 @@ class Router final : public LocalSender {
   Errc pass_on(Type& type, Shard& shard, wire::Message& message, std::uint64_t slot, Time deadline);
   [[nodiscard]] bool open(const Shard& shard) const;
   void release(Type& type, ShardId id);
+  void release_refilled();
   void send_held(Type& type, Shard& shard, const HeldMessage& held);
   void send_fence(Type& type, ShardId id);
   void check_fences();
