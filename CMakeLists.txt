@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS include/shardbus/version.hpp version_line REGEX " kVersion = ")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version_line}")
 project(shardbus VERSION ${version} LANGUAGES C CXX
@@ -13,9 +13,12 @@ option(SHARDBUS_UNITY_BUILD "Compile the sources of each module as one unit" ON)
 set(SHARDBUS_SANITIZER "" CACHE STRING "Empty, address (with undefined) or thread")
 set_property(CACHE SHARDBUS_SANITIZER PROPERTY STRINGS "" address thread)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# No source is a module, and scanning for them would preprocess each unit twice.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)

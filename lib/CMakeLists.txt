@@ -47,6 +47,7 @@ foreach(form IN ITEMS shared static)
   target_include_directories(${target} SYSTEM PUBLIC
                              $<BUILD_INTERFACE:${SHARDBUS_MSGPACK_INCLUDE_DIR}>)
   target_compile_definitions(${target} PUBLIC MSGPACK_NO_BOOST)
+  # The public headers stay C++20, as programs that were written for a release expect.
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_link_libraries(${target} PRIVATE PkgConfig::libzmq Threads::Threads ${module_deps}
                         $<BUILD_INTERFACE:shardbus_flags>)

@@ -1,8 +1,8 @@
 # Every folder here with a CMakeLists.txt is a level of tests, and its name is the ctest label.
 # `tests/run` counts single cases from the reports that the functions below ask for.
 
-set(SHARDBUS_PYTHON /usr/bin/python3 CACHE FILEPATH
-    "Python of the system: the one that Debian's python3-zmq and python3-pytest belong to")
+set(SHARDBUS_PYTHON ${PROJECT_SOURCE_DIR}/build/python/bin/python CACHE FILEPATH
+    "A Python with the packages of requirements.txt and bin/lib/requirements.txt")
 set(SHARDBUS_TEST_REPORTS ${CMAKE_BINARY_DIR}/test-reports)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/bin)
 set(SHARDBUS_TSAN_KNOWN ${PROJECT_SOURCE_DIR}/tests/support/tsan.supp)

@@ -1,11 +1,22 @@
 # Sourced by tests/run and bin/quickstart: what each needs on the machine, and how to build.
 
+# Group, program, and the toolchain that has it. Debian's are too old, so they are not installed.
+# The build files check the versions.
+shardbus_toolchains='
+product      c++   GCC 16
+product      cmake CMake 4.4
+portable-npm npm   Node.js 26
+conformance  npm   Node.js 26
+conformance  go    Go 1.27
+conformance  javac Java 25
+conformance  mvn   Maven 3.10
+'
+
 # Group, Debian package, and how to find the same thing on a machine without dpkg.
 shardbus_packages='
-product g++                 program:c++
-product cmake               program:cmake
 product ninja-build         program:ninja
 product ccache              optional
+product ca-certificates     optional
 product pkg-config          program:pkg-config
 product libzmq3-dev         header:zmq.h
 product cppzmq-dev          header:zmq.hpp
@@ -22,9 +33,6 @@ product libgnutls28-dev     header:gnutls/gnutls.h
 product libcurl4-openssl-dev header:curl/curl.h
 product prometheus-cpp-dev  header:prometheus/text_serializer.h
 product libprotozero-dev    header:protozero/pbf_writer.hpp
-product python3             python:sys
-product python3-zmq         python:zmq
-product python3-msgpack     python:msgpack
 tests   git                 program:git
 tests   libgtest-dev        header:gtest/gtest.h
 tests   libgmock-dev        header:gmock/gmock.h
@@ -32,48 +40,24 @@ tests   libbenchmark-dev    header:benchmark/benchmark.h
 tests   librapidcheck-dev   header:rapidcheck.h
 tests   libsodium-dev       header:sodium.h
 tests   libasio-dev         header:asio.hpp
-tests   python3-pytest      python:pytest
-tests   python3-pip         python:pip
-observe python3-prometheus-client python:prometheus_client
-observe python3-venv        python:ensurepip
-observe ca-certificates     optional
 observe openssl             program:openssl
 gateway curl                program:curl
 manual  curl                program:curl
 gateway openssl             program:openssl
 console chromium            program:chromium
 console chromium-driver     program:chromedriver
-console python3-selenium    python:selenium
 monitoring prometheus       program:prometheus
-monitoring python3-yaml     python:yaml
-monitoring python3-prometheus-client python:prometheus_client
-bindings python3-venv       python:ensurepip
-bindings ca-certificates    optional
 packaging dpkg-dev          program:dpkg-shlibdeps
 packaging file              program:file
+portable ca-certificates    optional
 portable binutils           program:objdump
 portable patchelf           program:patchelf
-portable python3            python:sys
-portable-python python3-venv python:ensurepip
-portable-python ca-certificates optional
-portable-npm nodejs         command:node
-portable-npm npm            command:npm
-portable-npm ca-certificates optional
 install patchelf            program:patchelf
 install dpkg-dev            program:dpkg-shlibdeps
 install file                program:file
 install man-db              program:man
 install bash-completion     optional
 install shellcheck          program:shellcheck
-install python3-yaml        python:yaml
-conformance python3-yaml    python:yaml
-conformance python3-venv    python:ensurepip
-conformance ca-certificates optional
-conformance nodejs          command:node
-conformance npm             command:npm
-conformance golang-go       command:go
-conformance openjdk-17-jdk-headless command:javac
-conformance maven           command:mvn
 postgres pgbouncer          program:pgbouncer
 postgres postgresql         program:initdb
 restarts nginx-light        program:nginx
@@ -81,17 +65,8 @@ restarts haproxy            program:haproxy
 chaos   iproute2            program:ip
 chaos   nftables            program:nft
 tidy    clang-format        program:clang-format
-tidy    clang-tidy          program:clang-tidy
-tidy    nodejs              command:node
-tidy    npm                 command:npm
-tidy    python3-venv        python:ensurepip
-tidy    ca-certificates     optional
-full    clang               program:clang++
-full    golang-go           program:go
-full    nodejs              command:node
-full    npm                 command:npm
-full    openjdk-17-jdk-headless command:javac
-full    maven               command:mvn
+tidy    clang-tidy-22       program:clang-tidy-22
+full    clang-22            program:clang++-22
 full    zsh                 program:zsh
 full    fish                program:fish
 full    spin                program:spin
@@ -107,18 +82,10 @@ full    systemd-container   program:systemd-nspawn
 full    g++-aarch64-linux-gnu program:aarch64-linux-gnu-g++
 full    qemu-user           program:qemu-aarch64
 full    iproute2            program:ip
-full    python3-venv        python:ensurepip
-full    ca-certificates     optional
-full    libclang-rt-dev     optional
+full    libclang-rt-22-dev  optional
 '
 
 shardbus_has_dpkg() { command -v dpkg-query >/dev/null; }
-
-# Debian's Python packages belong to the system's interpreter, whichever comes first in PATH.
-shardbus_python=/usr/bin/python3
-if ! shardbus_has_dpkg && ! "$shardbus_python" -c 'import zmq, msgpack' 2>/dev/null; then
-  shardbus_python=$(command -v python3) || shardbus_python=python3
-fi
 
 shardbus_say() { printf '== %s\n' "$*"; }
 
@@ -138,22 +105,15 @@ shardbus_has_header() {
 
 # shardbus_is_present <package> <probe>
 shardbus_is_present() {
-  # Often installed from elsewhere, and Debian's package would conflict with that.
-  if [[ $2 == command:* ]]; then
-    command -v "${2#*:}"
-    return
-  fi
   if shardbus_has_dpkg; then
     [[ $(dpkg-query -W -f '${db:Status-Status}' "$1") == installed* ]]
     return
   fi
   case $2 in
-    program:c++) command -v "${CXX:-c++}" ;;
     program:initdb) command -v initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
     program:nginx | program:haproxy) PATH=$PATH:/usr/sbin command -v "${2#*:}" ;;
     program:*) command -v "${2#*:}" ;;
     header:*) shardbus_has_header "${2#*:}" ;;
-    python:*) "$shardbus_python" -c "import ${2#*:}" ;;
   esac
 } &>/dev/null
 
@@ -167,12 +127,47 @@ shardbus_as_root() {
   fi
 }
 
+# shardbus_require_toolchains <group> ...
+shardbus_require_toolchains() {
+  local group program name list=''
+  while read -r group program name; do
+    [[ -n $group && " $* " == *" $group "* && $list != *"$name"* ]] || continue
+    [[ $program != c++ ]] || program=${CXX:-c++}
+    command -v "$program" >/dev/null || list+=$'\n'"  $name ($program is not in PATH)"
+  done <<<"$shardbus_toolchains"
+  [[ -z $list ]] || shardbus_fail "install these or later versions, then run again:$list"
+}
+
+# shardbus_prepare_python <source folder> [requirements file ...]
+#
+# Keeps a virtual environment with these packages in build/python, and sets shardbus_python to its
+# interpreter. Asks PyPI nothing if the files are as they were last time.
+shardbus_prepare_python() {
+  local folder=$1/build/python version base file stamp
+  version=$(<"$1/.python-version")
+  local is_recent="import sys; sys.exit(sys.version_info < (${version/./, }))"
+  shardbus_python=$folder/bin/python
+  if [[ ! -e $folder/bin/pip ]] || ! "$shardbus_python" -c "$is_recent" 2>/dev/null; then
+    base=$(command -v "python$version" || command -v python3) && "$base" -c "$is_recent" ||
+      shardbus_fail "install Python $version or later, then run again"
+    "$base" -m venv --clear "$folder" || shardbus_fail "$base cannot create $folder"
+  fi
+  for file in "${@:2}"; do
+    stamp=$folder/installed-${file//\//-}
+    cmp -s "$1/$file" "$stamp" && continue
+    shardbus_say "installing the Python packages of $file"
+    "$shardbus_python" -m pip install -q -r "$1/$file" || shardbus_fail "pip install failed"
+    cp "$1/$file" "$stamp"
+  done
+}
+
 # shardbus_install_packages <group> ...
 #
 # Installs what is missing. Asks the package servers nothing when everything is there, so that a
 # machine without network can still build and test.
 shardbus_install_packages() {
   local group package probe missing=() list=''
+  shardbus_require_toolchains "$@"
   while read -r group package probe; do
     [[ -n $group && " $* " == *" $group "* ]] || continue
     [[ " ${missing[*]} " != *" $package "* ]] || continue

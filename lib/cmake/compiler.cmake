@@ -1,5 +1,13 @@
 # Flags that every target of the project shares, as one interface target: shardbus_flags.
 
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_CXX_COMPILER_ID}}")
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} is version ${CMAKE_CXX_COMPILER_VERSION}, but "
+          "shardbus needs GCC ${oldest_GNU} or Clang ${oldest_Clang}. Set CXX, and use a new "
+          "build folder.")
+endif()
+
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(SHARDBUS_CCACHE ccache)
   if(SHARDBUS_CCACHE)
@@ -59,7 +67,7 @@ function(shardbus_compile_quickly)
 endfunction()
 
 add_library(shardbus_flags INTERFACE)
-target_compile_features(shardbus_flags INTERFACE cxx_std_20)
+target_compile_features(shardbus_flags INTERFACE cxx_std_23)
 # msgpack must be seen with the same settings by every translation unit, ours and the user's.
 target_compile_definitions(shardbus_flags INTERFACE MSGPACK_NO_BOOST)
 target_compile_options(shardbus_flags INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
@@ -67,8 +75,6 @@ if(SHARDBUS_WERROR)
   target_compile_options(shardbus_flags INTERFACE -Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC 12 reports false overlaps inside std::string operator+ (GCC bug 105651).
-  target_compile_options(shardbus_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:-Wno-restrict>)
   if(PROJECT_IS_TOP_LEVEL)
     # GCC collects its garbage only above 1 GiB, which most units never reach.
     target_compile_options(shardbus_flags INTERFACE --param=ggc-min-heapsize=1048576)
