@@ -27,7 +27,7 @@ class Bytes(c.Structure):
     _fields_ = [("data", c.POINTER(c.c_char)), ("size", c.c_size_t)]
 
     @staticmethod
-    def of(data: bytes) -> "Bytes":
+    def of(data: bytes) -> Bytes:
         return Bytes(c.create_string_buffer(data), len(data))
 
     def read(self) -> bytes:

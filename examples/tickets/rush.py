@@ -62,11 +62,11 @@ class Rush:
         try:
             if not await asyncio.wait_for(self._choose(cart), self._patience):
                 return "sold out"
-        except asyncio.TimeoutError:
+        except TimeoutError:
             return "gave up"  # nothing is charged, and a hold expires
         try:
             return await asyncio.wait_for(self._pay(cart), self._patience)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             return "pending"  # the order may have been placed, so this is not a failure
 
     async def _choose(self, cart: str) -> bool:

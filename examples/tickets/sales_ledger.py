@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 
 import shardbus
@@ -41,7 +41,7 @@ class LedgerEntry:
         elif isinstance(event, Dropped):
             self.state.prices.pop(event.show, None)
         else:
-            self.state.checked_out = datetime.fromtimestamp(item.time_ms / 1000, timezone.utc)
+            self.state.checked_out = datetime.fromtimestamp(item.time_ms / 1000, UTC)
 
     def start_over(self, notice: shardbus.SubscriptionNotice) -> None:
         """Unless events have only expired, the cart is gone or its history comes again."""

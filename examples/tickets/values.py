@@ -1,6 +1,6 @@
 """Reads and converts prices and times."""
 
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal, InvalidOperation
 
 CENT = Decimal("0.01")
@@ -22,4 +22,4 @@ def cents(amount: Decimal) -> int:
 
 def time(text: str) -> datetime:
     """Reads an ISO 8601 time. One without an offset is local time."""
-    return datetime.fromisoformat(text).astimezone(timezone.utc)
+    return datetime.fromisoformat(text).astimezone(UTC)

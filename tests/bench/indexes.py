@@ -96,7 +96,7 @@ def prepare(cluster, node, sizes, fill):
 
 
 def beside_sql(node, url, latest, rounds):
-    sys.path.insert(0, pypi.install("asyncpg==0.30.0"))
+    sys.path.insert(0, pypi.install("asyncpg==0.32.0"))
     import asyncpg
 
     def psql(text):

@@ -16,7 +16,6 @@ shardbus_python_test(bindings python_tracing SCRIPT python/tracing_test.py
 shardbus_python_test(bindings python_pydantic SCRIPT python/pydantic_test.py
                      python/map_pydantic_test.py COST 15)
 # It installs other versions of Python.
-shardbus_python_test(bindings python_versions SCRIPT python/versions_test.py FULL)
 # It may have to build the released broker.
 shardbus_python_test(bindings python_durable_full SCRIPT python/durable_full_test.py FULL)
 shardbus_python_test(bindings python_client SCRIPT python/client_test.py python/keys_test.py

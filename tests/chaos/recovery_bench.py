@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the tests that measure a recovery, and compares their times with the limits.
 
 The tests themselves assert nothing about time. Run this on an idle machine. Arguments select the

@@ -2,7 +2,7 @@
 
 import contextlib
 from concurrent.futures import Future
-from typing import Any, Optional
+from typing import Any
 
 from raw_peer import ask_or_raise
 from runners import PATIENCE, Runner
@@ -21,7 +21,7 @@ class Fleet(contextlib.ExitStack):
         self.runner.call("connect", client=self.prefix, **stage.place)
         self.callback(self.runner.call, "close", client=self.prefix)
 
-    def offer(self, name: str, runner: Optional[Runner] = None, **options: Any) -> Json:
+    def offer(self, name: str, runner: Runner | None = None, **options: Any) -> Json:
         """Tries to start a worker. In a `runner` of its own, the caller has to end it."""
         fields = {"worker": name, "name": name, "scripted": self.prefix, **self.stage.place}
         result: Json = (runner or self.runner).start("host", **fields | options).result(PATIENCE)
@@ -29,19 +29,19 @@ class Fleet(contextlib.ExitStack):
             self.callback(lambda: self.stop(name, 2000).result(PATIENCE))
         return result
 
-    def host(self, runner: Optional[Runner] = None, **options: Any) -> str:
+    def host(self, runner: Runner | None = None, **options: Any) -> str:
         name = unique()
         result = self.offer(name, runner, **options)
         assert result == {}, result
         return name
 
-    def stop(self, name: str, deadline_ms: int = 60_000) -> "Future[Json]":
+    def stop(self, name: str, deadline_ms: int = 60_000) -> Future[Json]:
         return self.runner.start("stop", worker=name, deadline_ms=deadline_ms)
 
     def entity(self, kind: str) -> Entity:
         return Entity(self.runner, self.prefix, f"{self.prefix}_{kind}", unique())
 
-    def listed(self, name: str, address: Optional[str] = None) -> Json:
+    def listed(self, name: str, address: str | None = None) -> Json:
         """Returns what a node says of the worker; nothing if it is not there."""
         listing = ask_or_raise(address or self.stage.node.address, "$node", "", "workers")
         return next((worker for worker in listing["workers"] if worker["name"] == name), {})

@@ -6,7 +6,6 @@ import pathlib
 import sqlite3
 import sys
 from dataclasses import dataclass, field
-from typing import Union
 
 import shardbus
 from cluster import Cluster
@@ -20,12 +19,12 @@ class Seat:
 
 @dataclass
 class MapState:
-    seats: shardbus.Map[str, Union[str, Seat]] = field(default_factory=shardbus.Map)
+    seats: shardbus.Map[str, str | Seat] = field(default_factory=shardbus.Map)
 
 
 @dataclass
 class DictState:
-    seats: dict[str, Union[str, Seat]] = field(default_factory=dict)
+    seats: dict[str, str | Seat] = field(default_factory=dict)
 
 
 @shardbus.host("map", shards=1, persistence="state")

@@ -54,7 +54,7 @@ class Recorder:
     def view(self, _):
         """Has the form that the runners' watches expect."""
         return {"total": len(self.notes),
-                "at": datetime.datetime.fromtimestamp(0, datetime.timezone.utc)}
+                "at": datetime.datetime.fromtimestamp(0, datetime.UTC)}
 
 
 def reply_of(future):

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares the rate of durable writes with and without one refused row in every 100 commits.
 
 Starts a private PostgreSQL server with fsync on and one broker, from build/release/bin or

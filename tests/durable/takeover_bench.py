@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Kills one of three owners, and times until all its entities have answered with the right state.
 
 Starts a private PostgreSQL server and brokers with default settings, from build/release/bin or

@@ -6,7 +6,7 @@ if(NOT SHARDBUS_SANITIZER)
   set(replay_when FULL)
 endif()
 
-set(SHARDBUS_FUZZ_COMPILER clang++ CACHE STRING "A compiler that has libFuzzer")
+set(SHARDBUS_FUZZ_COMPILER clang++-22 CACHE STRING "A compiler that has libFuzzer")
 
 add_library(fuzz_replay OBJECT replay_main.cpp fuzz.cpp)
 shardbus_test_settings(fuzz_replay)

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import tempfile
 
-FLAGS = ["-std=c++20", "-O1", "-g1", "-fsanitize=fuzzer,address,undefined",
+FLAGS = ["-std=c++23", "-O1", "-g1", "-fsanitize=fuzzer,address,undefined",
          "-fno-sanitize-recover=all", "-DMSGPACK_NO_BOOST", "-D_GLIBCXX_ASSERTIONS"]
 # Two targets share most of their sources.
 CACHE = ["ccache"] if shutil.which("ccache") else []

@@ -22,7 +22,7 @@ class Colour(enum.Enum):
 @dataclasses.dataclass
 class Tree:
     name: str
-    children: list["Tree"] = dataclasses.field(default_factory=list)
+    children: list[Tree] = dataclasses.field(default_factory=list)
 
 
 @dataclasses.dataclass

@@ -41,7 +41,7 @@ class Probe:
         return [self.ctx.id_bytes, self.ctx.traceparent]
 
     def values(self):
-        return [datetime.datetime(2027, 3, 1, 19, 30, 0, 250000, datetime.timezone.utc),
+        return [datetime.datetime(2027, 3, 1, 19, 30, 0, 250000, datetime.UTC),
                 decimal.Decimal("12.50"), uuid.UUID(int=1), b"\x00\xff", {7: "a"}]
 
     def fail(self):

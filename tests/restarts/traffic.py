@@ -88,7 +88,7 @@ class Traffic:
         self._over, self._threads = threading.Event(), []
         self._slow_shards = itertools.cycle(SLOW_SHARDS)
 
-    def __enter__(self) -> "Traffic":
+    def __enter__(self) -> Traffic:
         return self
 
     def __exit__(self, *_: object) -> None:

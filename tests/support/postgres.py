@@ -140,7 +140,7 @@ class Postgres:
         self._numbers = itertools.count(1)
         self.account: dict[str, Any] = {}
 
-    def __enter__(self) -> "Postgres":
+    def __enter__(self) -> Postgres:
         parent = Path(tempfile.gettempdir())
         if os.geteuid() == 0:  # PostgreSQL refuses to run as root.
             user = pwd.getpwnam("nobody")

@@ -16,7 +16,7 @@ OPENTELEMETRY = ("opentelemetry-api==1.46.2", "opentelemetry-sdk==1.46.2",
 def install(*requirements):
     """Returns the folder with these packages, as a str for `sys.path` or PYTHONPATH.
 
-    Put it first there: Debian may have older versions of what they depend on.
+    Put it first there: the tests' environment may have other versions of what they depend on.
     """
     key = hashlib.sha256(repr((sorted(requirements), sys.version)).encode()).hexdigest()[:12]
     folder = CACHE / f"pypi-{key}"

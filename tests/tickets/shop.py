@@ -5,7 +5,7 @@ import contextlib
 import itertools
 import sys
 import threading
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import buyers
 import shardbus
@@ -18,7 +18,7 @@ from tickets.order import Status
 from waiting import wait_until
 from watcher import Watcher
 
-STARTS = datetime(2030, 5, 1, 20, tzinfo=timezone.utc)
+STARTS = datetime(2030, 5, 1, 20, tzinfo=UTC)
 SELLERS_PER_NODE = 2
 TYPES = ("cart", "order", "show")
 

@@ -10,7 +10,7 @@ import itertools
 import os
 import sys
 import threading
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import buyers
 import pytest
@@ -33,7 +33,7 @@ CROWD = 24  # buyers in a round
 AT_ONCE = 12
 CHARGES_BEFORE_KILL = 4
 HOLD_SECONDS = 1
-STARTS = datetime(2030, 5, 1, 20, tzinfo=timezone.utc)
+STARTS = datetime(2030, 5, 1, 20, tzinfo=UTC)
 
 
 class Sale:

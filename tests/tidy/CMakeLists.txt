@@ -1,5 +1,5 @@
 # The project's rules as tests: each prints what breaks a rule and what to do about it.
-# Each can be run by hand too: /usr/bin/python3 tests/tidy/check_sizes.py
+# Each can be run by hand too: build/python/bin/python tests/tidy/check_sizes.py
 # Those with an _all test look only at changes since linted_commit.txt, unless they get --all.
 
 if(SHARDBUS_SANITIZER)

@@ -20,7 +20,8 @@ from common import BUILD, ROOT, finish, name_of
 CACHE = scope.CACHE / "clang-tidy"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.MULTILINE)
 USING = re.compile(rb"^\s*using [\w:]+;", re.MULTILINE)
-EXTRA = ["-std=c++20"]
+PROGRAM = "clang-tidy-22"
+EXTRA = ["-std=c++23"]
 
 
 @functools.cache
@@ -58,7 +59,7 @@ def with_headers(path):
 
 @functools.cache
 def tool_key():
-    version = subprocess.run(["clang-tidy", "--version"], capture_output=True, check=True).stdout
+    version = subprocess.run([PROGRAM, "--version"], capture_output=True, check=True).stdout
     return version + read(ROOT / ".clang-tidy") + repr(EXTRA).encode()
 
 
@@ -105,7 +106,7 @@ def lint(paths, flags):
                        if file in paths or not scope.predates_checks(file))
     others = [word for path in paths[:-1] for word in ("-include", str(path))]
     unity = ["--checks=-bugprone-suspicious-include"] if others else []
-    run = subprocess.run(["clang-tidy", "--quiet", f"--header-filter=^({headers})$", str(paths[-1]),
+    run = subprocess.run([PROGRAM, "--quiet", f"--header-filter=^({headers})$", str(paths[-1]),
                           *unity, "--", *flags, *EXTRA, *others],
                          cwd=ROOT, capture_output=True, text=True, check=False)
     if run.returncode and not run.stdout.strip():

@@ -26,7 +26,7 @@ def main():
                 for file, places in lines.items()]
     if run.returncode and not problems:
         problems = [run.stderr]
-    finish(problems, "Run: /usr/bin/python3 tests/tidy/check_format.py --all --fix")
+    finish(problems, "Run: build/python/bin/python tests/tidy/check_format.py --all --fix")
 
 
 if __name__ == "__main__":

@@ -9,8 +9,8 @@ try:
     import zmq as _zmq  # noqa: F401
 except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(
-        "shardbus needs the Python packages pyzmq and msgpack (Debian: python3-zmq and "
-        f"python3-msgpack, for /usr/bin/python3): {missing} for {_sys.executable}",
+        "shardbus needs the Python packages pyzmq and msgpack "
+        f"({_sys.executable} -m pip install pyzmq msgpack): {missing}",
         name=missing.name) from None
 
 from .hotkeys.cached_entity import CachedEntity

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple, Optional
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .error_table import ConfigMismatch
 from .errors import ShardbusError
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from .session.tell_ledger import Batch
 
 # Called once, with the reply's payload or the error.
-Done = Callable[[Optional[bytes], Optional[ShardbusError]], None]
+Done = Callable[[bytes | None, ShardbusError | None], None]
 
 
 class Origin(NamedTuple):

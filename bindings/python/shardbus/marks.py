@@ -6,7 +6,7 @@ import contextlib
 import functools
 import inspect
 from collections.abc import Callable
-from typing import Any, Literal, NamedTuple, TypeVar, overload
+from typing import Any, Literal, NamedTuple, overload
 
 from . import checks
 from .error_table import InvalidArgument
@@ -18,7 +18,7 @@ DEFAULT_BATCH = 200
 MAX_BATCH = 10_000
 _MAX_WRAPPERS = 32
 
-_Method = TypeVar("_Method", bound=Callable[..., Any])
+type _Function = Callable[..., Any]
 
 
 class Marks(NamedTuple):
@@ -38,11 +38,11 @@ class Marks(NamedTuple):
 
 
 @overload
-def read_only(method: _Method) -> _Method: ...
+def read_only[F: _Function](method: F) -> F: ...
 
 
 @overload
-def read_only(*, coalesce: bool = False) -> Callable[[_Method], _Method]: ...
+def read_only[F: _Function](*, coalesce: bool = False) -> Callable[[F], F]: ...
 
 
 def read_only(method: Any = None, *, coalesce: bool = False) -> Any:
@@ -59,7 +59,7 @@ def read_only(method: Any = None, *, coalesce: bool = False) -> Any:
     return _mark(method, "coalesce", True) if coalesce else method
 
 
-def cancellable(method: _Method) -> _Method:
+def cancellable[F: _Function](method: F) -> F:
     """Signals the running handler when its caller cancels the ask.
 
     An `async def` handler gets CancelledError. A `def` handler reads `ctx.cancelled` or calls
@@ -68,15 +68,15 @@ def cancellable(method: _Method) -> _Method:
     return _mark(method, "cancellable", True)
 
 
-def reentrant(method: _Method) -> _Method:
+def reentrant[F: _Function](method: F) -> F:
     """Lets the handler interleave with any other handler of its entity, where either waits."""
     return _mark(method, "access", "reentrant")
 
 
 @overload
-def batch(method: _Method, /) -> _Method: ...
+def batch[F: _Function](method: F, /) -> F: ...
 @overload
-def batch(*, limit: int = DEFAULT_BATCH) -> Callable[[_Method], _Method]: ...
+def batch[F: _Function](*, limit: int = DEFAULT_BATCH) -> Callable[[F], F]: ...
 def batch(method: Any = None, /, *, limit: int = DEFAULT_BATCH) -> Any:
     """Passes the handler a list of up to `limit` consecutive queued payloads.
 
@@ -90,12 +90,12 @@ def batch(method: Any = None, /, *, limit: int = DEFAULT_BATCH) -> Any:
     return _mark(method, "batch", limit)
 
 
-def on_activate(method: _Method) -> _Method:
+def on_activate[F: _Function](method: F) -> F:
     """Runs the method after `__init__` and `load`, before the first message."""
     return _mark(method, "hook", "on_activate")
 
 
-def on_deactivate(method: _Method) -> _Method:
+def on_deactivate[F: _Function](method: F) -> F:
     """Runs the method after the last message, before `save`.
 
     It may take the reason: "moved", "idle", "evicted", "requested" or "failed".
@@ -103,20 +103,21 @@ def on_deactivate(method: _Method) -> _Method:
     return _mark(method, "hook", "on_deactivate")
 
 
-def redelivery(policy: Redelivery) -> Callable[[_Method], _Method]:
+def redelivery[F: _Function](policy: Redelivery) -> Callable[[F], F]:
     """Gives one handler a policy for stored messages, in place of its type's."""
     encode_policy("", policy)
     return lambda method: _mark(method, "redelivery", policy)
 
 
-def on_dead_letter(method: _Method) -> _Method:
+def on_dead_letter[F: _Function](method: F) -> F:
     """Passes the handler a DeadLetter for each tell or reminder of its entity that is given up."""
     return _mark(method, "on_dead_letter", True)
 
 
-def subscribes(source: str | type, *, after: Literal[0, "oldest", "now"] = 0, to: str | None = None,
-               buckets: int | None = None,
-               on_notice: str | Callable[..., Any] | None = None) -> Callable[[_Method], _Method]:
+def subscribes[F: _Function](
+        source: str | type, *, after: Literal[0, "oldest", "now"] = 0, to: str | None = None,
+        buckets: int | None = None,
+        on_notice: str | Callable[..., Any] | None = None) -> Callable[[F], F]:
     """Passes the handler a SubscribedEvent for each event of the type `source`, once and in order.
 
     The receiver has the source's id, or the id `to`, or one of the ids "0" to `buckets` - 1.
@@ -125,7 +126,7 @@ def subscribes(source: str | type, *, after: Literal[0, "oldest", "now"] = 0, to
     """
     subscription = declare(source, after, to, buckets, on_notice)
 
-    def mark(method: _Method) -> _Method:
+    def mark(method: F) -> F:
         old = _marks_of(method, getattr(method, "__name__", ""))
         new = old._replace(subscribes=(*old.subscribes, subscription))
         method.__shardbus_marks__ = new  # type: ignore[attr-defined]
@@ -170,7 +171,7 @@ def takes_reason(hook: Any, name: str) -> bool:
     return True
 
 
-def _mark(method: _Method, field: str, value: Any) -> _Method:
+def _mark[F: _Function](method: F, field: str, value: Any) -> F:
     name = getattr(method, "__name__", repr(method))
     old = _marks_of(method, name)
     new = old._replace(**{field: value})

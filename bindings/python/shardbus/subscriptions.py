@@ -15,7 +15,7 @@ _Event = TypeVar("_Event", covariant=True)
 
 
 @dataclasses.dataclass(frozen=True)
-class SubscribedEvent(CommittedEvent, Generic[_Event]):
+class SubscribedEvent(CommittedEvent, Generic[_Event]):  # noqa: UP046  declared covariant
     """An event and the id of its entity. Annotate `SubscribedEvent[A | B]` to get those classes."""
 
     event: _Event

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures a broker under more load than it can handle, and an ask beside a large backlog."""
 
 import argparse

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares the wallet's CPU time per write with that of a release, in alternating rounds."""
 
 import argparse

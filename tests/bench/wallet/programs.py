@@ -80,7 +80,7 @@ def java(version: str = TODAY) -> list[str]:
 
 
 def python(version: str = TODAY) -> list[str]:
-    path = f"{packages.source('python', version)}:{pypi.install('asyncpg==0.30.0')}"
+    path = f"{packages.source('python', version)}:{pypi.install('asyncpg==0.32.0')}"
     return ["env", f"PYTHONPATH={path}", sys.executable, str(HERE / "wallet_program.py")]
 
 

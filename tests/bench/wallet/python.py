@@ -91,7 +91,7 @@ def main() -> None:
     parser.add_argument("--in-flight", nargs="+", type=int, default=[256, 1])
     parser.add_argument("--seconds", type=float, default=3, help="per row (default: 3)")
     options = parser.parse_args()
-    sys.path.insert(0, pypi.install("asyncpg==0.30.0"))
+    sys.path.insert(0, pypi.install("asyncpg==0.32.0"))
     with Postgres() as database, Cluster() as cluster:
         if database.sql("SHOW fsync") != [["on"]]:
             raise SystemExit("the database runs without fsync")

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the README's wallet in each language, beside that language's PostgreSQL driver.
 
 A program is started as `worker NODE PROXY`, `shardbus NODE` or `sql URL`, and prints a line when it

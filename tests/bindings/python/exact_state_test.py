@@ -7,7 +7,7 @@ import types
 import typing
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import asdict, dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import partial
 from typing import Any, Optional, Union
@@ -33,7 +33,7 @@ from stored_entity import (
     saved,
 )
 
-NOON = datetime(2027, 3, 1, 12, tzinfo=timezone.utc)
+NOON = datetime(2027, 3, 1, 12, tzinfo=UTC)
 Item = typing.TypeVar("Item")
 Line = record("Line", qty=int)
 Twin = record("Twin", qty=int)

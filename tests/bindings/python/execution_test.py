@@ -16,7 +16,6 @@ from shardbus import clock
 from shardbus.concurrency.ask_limit import AskLimit
 
 USER = contextvars.ContextVar("user", default="nobody")
-NEEDS_3_11 = pytest.mark.skipif(sys.version_info < (3, 11), reason="TaskGroup and timeout")
 
 
 @shardbus.host("probe")
@@ -195,7 +194,6 @@ def test_a_failure_ends_only_its_own_ask(worker):
         probe.ask("forget")
 
 
-@NEEDS_3_11
 def test_timeouts_and_task_groups(worker):
     assert worker.entity("probe", "p").ask("structured") == [0, 1, 2]
 

@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 import time
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Union
 
 import pytest
@@ -13,7 +13,7 @@ from daemons import PATIENCE
 from durable_cluster import Cluster
 from watch_broker import WatchBroker
 
-NOON = datetime(2030, 1, 1, 12, tzinfo=timezone.utc)
+NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
 
 
 @dataclasses.dataclass

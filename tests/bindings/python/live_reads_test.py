@@ -3,7 +3,7 @@
 import asyncio
 import dataclasses
 import re
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import shardbus
@@ -11,7 +11,7 @@ from daemons import PATIENCE, SOURCE
 from durable_cluster import Cluster
 from waiting import wait_until
 
-START = datetime(2030, 1, 1, tzinfo=timezone.utc)
+START = datetime(2030, 1, 1, tzinfo=UTC)
 
 
 @dataclasses.dataclass

@@ -2,8 +2,7 @@
 
 import contextlib
 import enum
-import sys
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import Optional, Union
 from uuid import UUID
@@ -40,7 +39,7 @@ def taking(hint, **options):
 
 
 @pytest.mark.parametrize("value, form", [
-    (datetime(1969, 12, 31, 23, 59, 59, 1, timezone.utc), Timestamp(-1, 1000)),
+    (datetime(1969, 12, 31, 23, 59, 59, 1, UTC), Timestamp(-1, 1000)),
     (datetime(2027, 3, 1, 19, 30), "2027-03-01T19:30:00"), (date(2027, 3, 1), "2027-03-01"),
     (datetime(2027, 3, 1, tzinfo=ZoneInfo("Europe/Paris")),
      "2027-03-01T00:00:00+01:00[Europe/Paris]"),
@@ -53,7 +52,7 @@ def test_times_decimals_and_uuids_are_payloads_and_replies(value, form):
 
 
 @pytest.mark.parametrize("hint, payload, argument", [
-    (datetime, "1970-01-01T00:00:00.000001999Z", datetime(1970, 1, 1, 0, 0, 0, 1, timezone.utc)),
+    (datetime, "1970-01-01T00:00:00.000001999Z", datetime(1970, 1, 1, 0, 0, 0, 1, UTC)),
     (UUID, bytes(16), UUID(int=0)), (Decimal, 0.1, Decimal("0.1")), (int, "5", "5"),
     (Union[timedelta, float], 90, 90), (Union[timedelta, float, None], 10**9, 10**9),
     (list[Union[Decimal, float]], [90, "1.5"], [90, Decimal("1.5")]),
@@ -123,10 +122,26 @@ class Lazy:
 """
 
 
-def test_an_annotation_may_name_what_only_type_checkers_import():
-    """From Python 3.14, which versions_test.py runs, such a name needs no quotes."""
+@pytest.mark.parametrize("quote", ["'", ""])
+@pytest.mark.parametrize("other", ["int", "Missing"])
+def test_an_annotation_may_name_a_lazy_import(quote, other):
+    names = {"__name__": __name__, "shardbus": shardbus}
+    exec(f"""
+lazy from decimal import Decimal
+
+@shardbus.host("till", validate=True)
+class Till:
+    def add(self, price: {quote}Decimal{quote}, other: {quote}{other}{quote}):
+        return type(price).__name__
+""", names)
+    with FakeBroker() as broker, shardbus.Worker(broker.address, [names["Till"]]) as worker:
+        assert worker.entity("till", "t").ask("add", {"price": "2", "other": 1}) == "Decimal"
+
+
+@pytest.mark.parametrize("quote", ["'", ""])
+def test_an_annotation_may_name_what_only_type_checkers_import(quote):
     names = {**globals(), "reasons": []}
-    source = LAZY.replace("'", "") if sys.version_info >= (3, 14) else LAZY
+    source = LAZY.replace("'", quote)
     exec("from dataclasses import dataclass" + source, names)
     assert recovered(names["Lazy"]).state == names["State"]()
     lazy = shardbus.host("lazy", validate=True)(names["Lazy"])

@@ -16,7 +16,7 @@ import shardbus
 from daemons import PATIENCE, Daemon, Process, environment
 from waiting import wait_until
 
-SERVERS = ("gevent==24.11.1", "gunicorn==23.0.0", "uvicorn==0.32.1", "uvloop==0.21.0")
+SERVERS = ("gevent==26.9.0", "gunicorn==27.0.1", "uvicorn==0.59.1", "uvloop==0.24.0")
 GUNICORN = "gunicorn process_models_app:wsgi --workers 2 --bind fd://{} -c hooks.py"
 # Gunicorn loses a SIGTERM that reaches a worker while it starts.
 HOOKS = "def post_worker_init(worker): worker.log.info('worker is up')"

@@ -4,7 +4,7 @@ import asyncio
 import enum
 import sys
 import uuid
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Annotated, Literal, Union
 
@@ -40,7 +40,7 @@ Stage = enum.Enum("Stage", {"PAID": "paid"})
 class Card(BaseModel, strict=True):
     kind: Literal["card"] = "card"
     last_four: str = Field(alias="lastFour", min_length=4)
-    at: pydantic.AwareDatetime = datetime(2027, 3, 1, tzinfo=timezone.utc)
+    at: pydantic.AwareDatetime = datetime(2027, 3, 1, tzinfo=UTC)
 
 
 class Cash(BaseModel, extra="allow", use_enum_values=True):

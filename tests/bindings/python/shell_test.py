@@ -143,7 +143,7 @@ def test_a_missing_package_is_named_with_where_it_comes_from(tmp_path):
         "raise ModuleNotFoundError(\"No module named 'msgpack'\", name='msgpack')\n")
     path = os.pathsep.join([str(tmp_path), ENVIRONMENT["PYTHONPATH"]])
     done = shell("--help", PYTHONPATH=path)
-    assert done.returncode != 0 and "Debian: python3-zmq and python3-msgpack" in done.stderr
+    assert done.returncode != 0 and "-m pip install pyzmq msgpack" in done.stderr
 
 
 def test_mistakes_are_one_line():

@@ -3,7 +3,6 @@
 import asyncio
 import dataclasses
 import functools
-import sys
 import threading
 import time
 
@@ -40,9 +39,8 @@ WAITING = {
     "wait": lambda echo: asyncio.wait([asyncio.create_task(echo.ask_async("x"))]),
     "as_completed": lambda echo: next(asyncio.as_completed([echo.ask_async("x")])),
     "thread": lambda echo: asyncio.to_thread(echo.ask, "x"),
+    "group": lambda echo: in_task_group(echo.ask_async("x")),
 }
-if sys.version_info >= (3, 11):
-    WAITING["group"] = lambda echo: in_task_group(echo.ask_async("x"))
 DETACHED = {
     "task": WAITING["task"],
     "gather": WAITING["gather"],

@@ -8,7 +8,7 @@ import random
 import types
 import typing
 from collections import Counter, OrderedDict, defaultdict, deque
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from uuid import UUID
 from zoneinfo import ZoneInfo
@@ -49,12 +49,12 @@ def subclass(cls):
 SUPPORTED = [
     (int, [0, -2**63, 2**64 - 1]), (float, [2.0, -0.0, 3, float("nan"), float("inf"), 1e-320]),
     (bool, [True, False]), (str, ["", "größer", "12.50"]), (bytes, [b"", b"\0\xff"]),
-    (datetime, [datetime.min, datetime.max.replace(tzinfo=timezone.utc),
-                datetime(1969, 1, 1, 0, 0, 0, 1, timezone.utc),
+    (datetime, [datetime.min, datetime.max.replace(tzinfo=UTC),
+                datetime(1969, 1, 1, 0, 0, 0, 1, UTC),
                 datetime(2027, 10, 31, 2, 30, tzinfo=PARIS, fold=1),
                 datetime(2027, 3, 28, 2, 30, tzinfo=PARIS),
                 datetime(2027, 1, 1, tzinfo=timezone(timedelta(hours=-3.5)))]),
-    (date, [date.min, date(2027, 3, 1)]), (time, [time(1, 2, 3, 4), time(tzinfo=timezone.utc)]),
+    (date, [date.min, date(2027, 3, 1)]), (time, [time(1, 2, 3, 4), time(tzinfo=UTC)]),
     (timedelta, [timedelta(microseconds=-1), timedelta(100_000, 0, 1)]),
     (Decimal, list(map(Decimal, ["12.50", "-0", "1E+3", "0E-9", "1." + "1" * 40, "-Infinity"]))),
     (UUID, [UUID(int=0), UUID(int=2**127)]), (Stage, list(Stage)), (Level, list(Level)),

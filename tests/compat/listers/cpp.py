@@ -49,7 +49,7 @@ INTERNAL = re.compile(r"Task::(start|done|suspend|result)|Context::serve|AnyRepl
 def _declarations(include, headers, *flags):
     source = "".join(f"#include <{header}>\n" for header in headers)
     text = subprocess.run(
-        ["clang++", "-std=c++20", "-DMSGPACK_NO_BOOST", "-I", include, "-fsyntax-only", "-xc++",
+        ["clang++-22", "-std=c++20", "-DMSGPACK_NO_BOOST", "-I", include, "-fsyntax-only", "-xc++",
          "-Xclang", "-ast-dump=json", *flags, "-"],
         input=source, stdout=subprocess.PIPE, text=True, check=True).stdout
     return [json.loads(part) for part in re.findall(r"(?ms)^\{$.*?^\}$", text)]

@@ -1,7 +1,7 @@
 """The indexed type of "Reads" in ../README.md."""
 
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import shardbus
 
@@ -30,7 +30,7 @@ def order_type(name: str) -> type:
             self.state = details
 
         def view(self) -> Listing:
-            at = datetime.fromtimestamp(self.state.total, timezone.utc)
+            at = datetime.fromtimestamp(self.state.total, UTC)
             return Listing(self.state.owner, self.state.total, self.state.tags, at)
 
     return Order

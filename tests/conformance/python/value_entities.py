@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from dataclasses import dataclass, field, replace
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from uuid import UUID
 
@@ -45,7 +45,7 @@ class Values:
     flag: bool = False
     text: str = ""
     blob: bytes = b""
-    at: datetime = datetime(1970, 1, 1, tzinfo=timezone.utc)
+    at: datetime = datetime(1970, 1, 1, tzinfo=UTC)
     day: date = date(1970, 1, 1)
     wait: timedelta = timedelta(0)
     price: Decimal = Decimal(0)
@@ -63,7 +63,7 @@ class Values:
 def sample():
     return Values(
         -2**63, 2**64 - 1, 2.5, 2.0, True, "größer", b"\x00\xff",
-        datetime(2027, 3, 1, 18, 30, 0, 123_000, timezone.utc), date(2027, 3, 1),
+        datetime(2027, 3, 1, 18, 30, 0, 123_000, UTC), date(2027, 3, 1),
         timedelta(seconds=90.5), Decimal("12.50"), UUID("123e4567-e89b-12d3-a456-426614174000"),
         Stage.PAID, Level.HIGH, {"A1", "B2"}, (7, "x"), {3: Line(7)}, None, "c",
         [Card("4242"), Cash(5)])

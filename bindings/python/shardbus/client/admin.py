@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Coroutine
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ..concurrency import blocking
 from ..error_table import NoSuchMethod, NotAuthorised, NotReady, VersionMismatch
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from .client import Caller
     from .entity import Entity
 
-_Result = TypeVar("_Result")
 
 
 class Admin:
@@ -59,9 +58,9 @@ class BlockingAdmin(Admin):
         return node.ask(method, payload, self._timeout)
 
 
-def run_blocking(request: Coroutine[Any, Any, _Result]) -> _Result:
+def run_blocking[T](request: Coroutine[Any, Any, T]) -> T:
     try:
         request.send(None)
     except StopIteration as finished:
-        return cast(_Result, finished.value)
+        return cast(T, finished.value)
     raise AssertionError("a blocking request suspended")

@@ -8,7 +8,7 @@ import functools
 import sys
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, Union, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from .. import checks, clock, wire
 from ..call import AskHandle, Call, Done
@@ -39,7 +39,7 @@ from .watch import AsyncWatch, Watch
 if TYPE_CHECKING:
     from .client import Caller
 
-EntityId = Union[str, bytes]
+EntityId = str | bytes
 DEFAULT_TIMEOUT = 5.0
 HANDLER_TELL_PATIENCE = 30.0
 _KEEP: Any = ...  # an option that stays as it was
@@ -365,7 +365,7 @@ class AsyncEntity(Entity):
         return AsyncFollower(*self._followed(after, event_type))
 
 
-class _HasClass(Entity, Generic[Hosted]):
+class _HasClass[Hosted](Entity):
     def __init__(self, caller: Caller, cls: type[Hosted], entity_id: EntityId):
         super().__init__(caller, *caller._address(type_name_of(cls), entity_id))
         self._cls = cls
@@ -399,7 +399,7 @@ class _HasClass(Entity, Generic[Hosted]):
         return cast(Hosted, Calls(self._cls, ask, True))
 
 
-class TypedEntity(_HasClass[Hosted]):
+class TypedEntity[Hosted](_HasClass[Hosted]):
     """An address that knows its class: `bus.entity(Wallet, "ann").call.add(5)`."""
 
     @property
@@ -408,7 +408,7 @@ class TypedEntity(_HasClass[Hosted]):
         return cast(Hosted, Calls(self._cls, functools.partial(self.ask, **self._options), False))
 
 
-class AsyncTypedEntity(_HasClass[Hosted], AsyncEntity):
+class AsyncTypedEntity[Hosted](_HasClass[Hosted], AsyncEntity):
     """The same for asyncio: `await entity.call.add(5)`."""
 
     @property

@@ -5,7 +5,7 @@ from __future__ import annotations
 import collections
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar, Union
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .. import checks, wire
 from ..error_table import InvalidArgument
@@ -19,8 +19,7 @@ from .typed_calls import type_name_of
 if TYPE_CHECKING:
     from .client import Caller
 
-Where = Union[Mapping[str, Any], Iterable[tuple[str, str, Any]], None]
-_Item = TypeVar("_Item")
+Where = Mapping[str, Any] | Iterable[tuple[str, str, Any]] | None
 
 
 class Row(NamedTuple):
@@ -28,14 +27,14 @@ class Row(NamedTuple):
     view: Any
 
 
-class Results(Generic[_Item]):
+class Results[Item]:
     """An iterator, and an async iterator, that holds one page. Threads: one reader at a time.
 
     After an error or a cancellation, it continues where it was.
     """
 
     def __init__(self, caller: Caller, method: str, request: dict[str, Any], key: str,
-                 read: Callable[[Any], _Item], limit: int | None, timeout: float | None) -> None:
+                 read: Callable[[Any], Item], limit: int | None, timeout: float | None) -> None:
         self._caller, self._method, self._request = caller, method, request
         self._key, self._read = key, read
         self._left = sys.maxsize if limit is None else checks.whole("limit", limit, 0, sys.maxsize)
@@ -43,20 +42,20 @@ class Results(Generic[_Item]):
         self._page: collections.deque[Any] = collections.deque()
         self._more = True
 
-    def __iter__(self) -> Results[_Item]:
+    def __iter__(self) -> Results[Item]:
         return self
 
-    def __next__(self) -> _Item:
+    def __next__(self) -> Item:
         if not self._page:
             run_blocking(self._fetch(BlockingAdmin(self._caller, self._timeout)))
         if not self._page:
             raise StopIteration
         return self._read(self._page.popleft())
 
-    def __aiter__(self) -> Results[_Item]:
+    def __aiter__(self) -> Results[Item]:
         return self
 
-    async def __anext__(self) -> _Item:
+    async def __anext__(self) -> Item:
         if not self._page:
             await self._fetch(Admin(self._caller, self._timeout))
         if not self._page:

@@ -6,15 +6,13 @@ import functools
 import inspect
 from collections.abc import Callable
 from inspect import Parameter
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ..error_table import InvalidArgument
 from ..errors import outcome_of_call
 from ..marks import marks_in
 from ..values import convert, hints
 
-_Hosted = TypeVar("_Hosted")
-_Awaits = TypeVar("_Awaits", bound=bool)  # for the mypy plugin
 _NEVER_A_MAP = (int, float, str, bytes, list, tuple)
 
 
@@ -77,10 +75,10 @@ def reply_reader(cls: type, method: str) -> Callable[[Any], Any]:
     return _method(cls, method).reply
 
 
-class Calls(Generic[_Hosted, _Awaits]):
+class Calls[Hosted, Awaits: bool]:  # the mypy plugin reads Awaits
     """Has a function for each handler of the class. It is awaitable if `ask` is."""
 
-    def __init__(self, cls: type[_Hosted], ask: Callable[[str, Any], Any], awaits: _Awaits) -> None:
+    def __init__(self, cls: type[Hosted], ask: Callable[[str, Any], Any], awaits: Awaits) -> None:
         self._cls, self._ask, self._awaits = cls, ask, awaits
 
     def __getattr__(self, name: str) -> Any:

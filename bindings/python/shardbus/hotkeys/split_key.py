@@ -6,7 +6,7 @@ import itertools
 import os
 import random
 from collections.abc import Callable, Coroutine
-from typing import Any, Optional, TypeVar
+from typing import Any, Optional
 
 from .. import checks
 from ..client.admin import run_blocking
@@ -24,7 +24,6 @@ from .spreader import Spreader
 
 PLACE_TIMEOUT = 30.0
 
-_Result = TypeVar("_Result")
 
 
 class PartialWrite(UnknownOutcome):
@@ -181,7 +180,9 @@ class ReplicatedKey(SplitKey):
         return await _marked(self._write(calls, method, payload, operation))
 
     def _or_empty(self, reply_type: Any) -> Any:
-        return Optional[reply_type] if self._skip_empty and reply_type is not None else reply_type
+        if not self._skip_empty or reply_type is None:
+            return reply_type
+        return Optional[reply_type]  # noqa: UP045  it may be a string
 
     async def _read(self, calls: FanOut, method: str, payload: Any) -> Any:
         ids = await self._in_turn(calls)
@@ -252,17 +253,17 @@ class CommutativeKey(SplitKey):
                          operation: str | bytes | None = None) -> None:
         await _marked(self._tell(FanOut(self._entity, DEFAULT_TIMEOUT), method, payload, operation))
 
-    def read(self, method: str, payload: Any = None, timeout: float | None = DEFAULT_TIMEOUT, *,
-             merge: Callable[[list[Any]], _Result], reply_type: Any = None,
-             retry: RetryPolicy | None = None) -> _Result:
+    def read[T](self, method: str, payload: Any = None, timeout: float | None = DEFAULT_TIMEOUT, *,
+                merge: Callable[[list[Any]], T], reply_type: Any = None,
+                retry: RetryPolicy | None = None) -> T:
         """Asks all copies and returns `merge(replies)`. If one fails, it raises that error."""
         calls = BlockingFanOut(self._entity, timeout, reply_type, retry)
         return _run(self._read(calls, method, payload, merge))
 
-    async def read_async(self, method: str, payload: Any = None,
-                         timeout: float | None = DEFAULT_TIMEOUT, *,
-                         merge: Callable[[list[Any]], _Result], reply_type: Any = None,
-                         retry: RetryPolicy | None = None) -> _Result:
+    async def read_async[T](self, method: str, payload: Any = None,
+                            timeout: float | None = DEFAULT_TIMEOUT, *,
+                            merge: Callable[[list[Any]], T], reply_type: Any = None,
+                            retry: RetryPolicy | None = None) -> T:
         calls = FanOut(self._entity, timeout, reply_type, retry)
         return await _marked(self._read(calls, method, payload, merge))
 
@@ -291,8 +292,8 @@ class CommutativeKey(SplitKey):
         address = (self._entity.type, (await self._choices(calls, operation))[0])
         self._entity._caller.tell(address, method, payload, operation)
 
-    async def _read(self, calls: FanOut, method: str, payload: Any,
-                    merge: Callable[[list[Any]], _Result]) -> _Result:
+    async def _read[T](self, calls: FanOut, method: str, payload: Any,
+                       merge: Callable[[list[Any]], T]) -> T:
         if not callable(merge):
             raise InvalidArgument(f"merge={merge!r}: use a function of the list of replies")
         ids = await self._resolve(calls)
@@ -308,11 +309,11 @@ def _errors(ids: list[bytes], outcomes: list[Any]) -> dict[bytes, ShardbusError]
             if isinstance(outcome, ShardbusError)}
 
 
-async def _marked(call: Coroutine[Any, Any, _Result]) -> _Result:
+async def _marked[T](call: Coroutine[Any, Any, T]) -> T:
     with outcome_of_call:
         return await call
 
 
-def _run(call: Coroutine[Any, Any, _Result]) -> _Result:
+def _run[T](call: Coroutine[Any, Any, T]) -> T:
     with outcome_of_call:
         return run_blocking(call)

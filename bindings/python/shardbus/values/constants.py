@@ -14,8 +14,6 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from . import syntax
-
 _PURE = frozenset({"Decimal", "UUID", "date", "datetime", "time", "timedelta", "bytes", "dict",
                    "float", "frozenset", "int", "list", "set", "str", "tuple"})
 _FIELDS = ("field", "Field")
@@ -101,6 +99,6 @@ class _Source:
 @functools.lru_cache(maxsize=32)
 def _source(text: str) -> _Source:
     try:
-        return _Source(syntax.parse(text))
+        return _Source(ast.parse(text))
     except (SyntaxError, ValueError):  # the file has changed since it was imported
-        return _Source(syntax.parse(""))
+        return _Source(ast.parse(""))

@@ -125,7 +125,7 @@ class _Builder(typing.NamedTuple):
             follows = self.rules.checked or self.rules.new_handler
             return (lambda value: again()(value)) if follows else unchanged
         inner, cls = self._replace(parents=(*self.parents, hint)), hints.class_of(hint)
-        if hints.origin(hint) in hints.UNIONS:
+        if hints.origin(hint) is typing.Union:
             return inner._union(hint)
         if hints.origin(hint) is typing.Literal and self.rebuilds_all:
             options = {UNNAMED.pack(option): option for option in typing.get_args(hint)}
@@ -210,7 +210,7 @@ class _Builder(typing.NamedTuple):
         if cls is collections.deque:
             return partial(cls, maxlen=getattr(default, "maxlen", None))
         item = hints.class_of(hints.resolve(members[-1], self.names)) if members else None
-        implied = None if item in (Any, *hints.UNIONS) else item
+        implied = None if item in (Any, typing.Union) else item
         return partial(cls, getattr(default, "default_factory", implied))
 
     def _parts(self, record: Record, generic: Any) -> dict[str, Reader]:

@@ -11,7 +11,7 @@ import typing
 from collections.abc import Mapping
 from typing import Any
 
-from . import hints, syntax
+from . import hints
 from .records import declared_record
 
 _TAKE_DICTS = frozenset({"dict", "len", "list", "sorted", "json.dump", "json.dumps"})
@@ -21,7 +21,7 @@ def source_nodes(function: Any) -> list[ast.AST]:
     """Returns nothing if the source is not available."""
     try:
         source = inspect.getsource(function)
-        return list(ast.walk(syntax.parse("if 1:\n" + source if source[0].isspace() else source)))
+        return list(ast.walk(ast.parse("if 1:\n" + source if source[0].isspace() else source)))
     except (OSError, TypeError, SyntaxError):
         return []
 

@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
+import annotationlib
 import ast
 import collections
 import inspect
 import sys
-import types
 import typing
 from collections import abc
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from . import syntax
 from .map import Map
 
 Names = Mapping[str, Any]  # what string annotations may refer to
 
-UNIONS = (typing.Union, getattr(types, "UnionType", typing.Union))
 # By annotation, the class that is built for it.
 MAPS: dict[Any, type] = {
     **dict.fromkeys((abc.Mapping, abc.MutableMapping), dict),
@@ -29,22 +27,14 @@ COLLECTIONS: dict[Any, type] = {
     **{cls: cls for cls in (list, tuple, set, frozenset, collections.deque)}}
 _QUALIFIERS = ("Final", "Required", "NotRequired", "ReadOnly")
 
-if sys.version_info >= (3, 14):
-    import annotationlib
 
-    _OPTIONS = {"annotation_format": annotationlib.Format.FORWARDREF}
-
-    def own_annotations(cls: type) -> dict[str, Any]:
-        return annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF)
-else:
-    _OPTIONS: dict[str, Any] = {}
-
-    def own_annotations(cls: type) -> dict[str, Any]:
-        return dict(vars(cls).get("__annotations__", {}))
+def own_annotations(cls: type) -> dict[str, Any]:
+    return annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF)
 
 
 def signature(function: Callable[..., Any], follow_wrapped: bool = True) -> inspect.Signature:
-    return inspect.signature(function, follow_wrapped=follow_wrapped, **_OPTIONS)
+    return inspect.signature(function, follow_wrapped=follow_wrapped,
+                             annotation_format=annotationlib.Format.FORWARDREF)
 
 
 def classes_in(namespace: Names) -> dict[str, type]:
@@ -89,7 +79,7 @@ def is_map(hint: Any) -> bool:
 
 
 class _UnionSyntax(ast.NodeTransformer):
-    """Rewrites `A | B`, which Python 3.9 cannot evaluate."""
+    """Rewrites `A | B`, which cannot be evaluated if a member is a string."""
 
     def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
         if not isinstance(node.op, ast.BitOr):
@@ -106,7 +96,7 @@ def resolve(hint: Any, names: Names) -> Any:
             hint = hint.__forward_arg__
         elif isinstance(hint, str):
             try:
-                source = ast.unparse(_UnionSyntax().visit(syntax.parse(hint.strip(), "eval")))
+                source = ast.unparse(_UnionSyntax().visit(ast.parse(hint.strip(), mode="eval")))
                 hint = eval(source, {"_shardbus_union": typing.Union}, names)
             except Exception:
                 return Any
@@ -137,7 +127,7 @@ def substitute(hint: Any, generic: Any) -> Any:
 def alternatives(hint: Any, names: Names, parents: tuple[Any, ...] = ()) -> list[Any]:
     """Returns the members of a union, or the annotation alone."""
     hint = resolve(hint, names)
-    if typing.get_origin(hint) not in UNIONS or hint in parents:
+    if typing.get_origin(hint) is not typing.Union or hint in parents:
         return [hint]
     return [one for member in typing.get_args(hint)
             for one in alternatives(member, names, (*parents, hint))]

@@ -111,7 +111,7 @@ class Shapes(typing.NamedTuple):
             return ANY
         inner = self._replace(depth=self.depth - 1, parents=(*self.parents, hint))
         cls, arguments = hints.class_of(hint), typing.get_args(hint)
-        if hints.origin(hint) in hints.UNIONS:
+        if hints.origin(hint) is typing.Union:
             return union(NIL if member is type(None) else inner.of(member)
                          for member in hints.alternatives(hint, self.names))
         if cls in hints.MAPS or cls in hints.COLLECTIONS:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from typing import Any, NamedTuple, Union
+from typing import Any, NamedTuple
 
 MAX_INTEGER = (1 << 53) - 1
 MAX_UINT64 = (1 << 64) - 1
@@ -130,7 +130,7 @@ TABLE_BYTE = bytes([Kind.TABLE])
 COUNTED = frozenset({Kind.TELL, Kind.ASK, Kind.REPLY, Kind.ERROR, Kind.INVOKE})
 
 # nil, an integer, str or bin of the asker's choice, or a reply port [node key, slot].
-Correlation = Union[None, int, str, bytes, list[int]]
+Correlation = int | str | bytes | list[int] | None
 
 
 class Envelope(NamedTuple):

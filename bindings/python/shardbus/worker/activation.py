@@ -11,7 +11,7 @@ import logging
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Hashable
-from typing import TYPE_CHECKING, Any, Optional
+from typing import TYPE_CHECKING, Any
 
 from .. import replies, wire
 from ..concurrency import pool
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 LOG = logging.getLogger("shardbus")
 
 # Where a turn begins, and what it does instead of calling a handler.
-Plan = tuple[Place, Optional[Callable[[Any], Awaitable[Any]]]]
+Plan = tuple[Place, Callable[[Any], Awaitable[Any]] | None]
 
 
 def isolated(variables: contextvars.Context) -> contextvars.Context:

@@ -7,7 +7,6 @@ that can change the entity must refer to it, which its reference counts show.
 from __future__ import annotations
 
 import asyncio
-import builtins
 import functools
 import operator
 import types
@@ -18,8 +17,6 @@ from ..client.entity import Entity
 from ..values.compare import attributes_of
 from ..values.records import record_of
 from ..values.sharing import is_mutable, owned_by, references
-
-GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # since Python 3.11
 
 
 class Work:
@@ -143,8 +140,7 @@ def drop_frames(error: object) -> None:
     if isinstance(error, asyncio.Future) and error.done() and not error.cancelled():
         error = error.exception() or error.result()
     if isinstance(error, BaseException) and error.__traceback__ is not None:
-        error.__traceback__.tb_next = None  # before Python 3.11, `except` holds the first entry
         error.__traceback__ = None
-        grouped = error.exceptions if isinstance(error, GROUP) else ()
+        grouped = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
         for other in (error.__cause__, error.__context__, *grouped):
             drop_frames(other)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Sequence
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from .. import behaviour, checks, replies, tracing, wire
@@ -114,7 +114,7 @@ class Context:
     def now(self) -> datetime:
         """The time in UTC: the wall clock, or in a test the clock that `advance` moves."""
         time: datetime = vars(self).get(
-            "now", self._worker._protocol.test_time or datetime.now(timezone.utc))
+            "now", self._worker._protocol.test_time or datetime.now(UTC))
         return time
 
     @now.setter

@@ -174,7 +174,7 @@ class Executor:
             link.wake()
 
     @types.coroutine
-    def _resume(self, turn: Turn, awaited: Any) -> Generator[Any, None, None]:
+    def _resume(self, turn: Turn, awaited: Any) -> Generator[Any]:
         assert turn.paused is not None
         (steps, variables), turn.paused = turn.paused, None
         while awaited is not MOVING:

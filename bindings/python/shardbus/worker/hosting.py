@@ -19,7 +19,7 @@ from .durability import Durability, index_fields
 from .placement import Placement, RebalancePolicy, joined_roles
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
 IDLE_SECONDS = 300
 

@@ -23,7 +23,6 @@ from ..error_table import (
 from ..errors import Refusal, ShardbusError
 from ..values.compare import ATOMS
 from ..values.packing import unpack
-from .background import GROUP
 from .binding import Binding
 from .context import ReplyPort
 from .executor import LOOP
@@ -208,7 +207,7 @@ def _reply_to_batch(name: str, ports: list[ReplyPort], result: Any) -> None:
 
 def _rejection_in(error: Any) -> Rejected | None:
     """A TaskGroup wraps the rejections of its asks. Any other error among them is a failure."""
-    if isinstance(error, GROUP):
+    if isinstance(error, BaseExceptionGroup):
         found = [_rejection_in(inner) for inner in error.exceptions]
         return found[0] if all(found) else None
     return error if isinstance(error, Rejected) else None
