@@ -10,6 +10,8 @@ from rooms import TIMEOUT, Brief, post, revisions, serving
 from waiting import wait_until
 
 OF_THE_LIST = "type = (SELECT type FROM shardbus.types WHERE name = '$subscriptions')"
+RELEASES = ("SELECT id FROM shardbus.entities JOIN shardbus.types USING (type) "
+            "WHERE name = '$releases' AND id = 'late'")
 TEXTS = list(map(str, range(10)))
 DAMAGE = f"UPDATE shardbus.entities SET state = '\\xc1'::bytea || state WHERE {OF_THE_LIST}"
 REPAIR = f"UPDATE shardbus.entities SET state = substr(state, 2) WHERE {OF_THE_LIST}"
@@ -90,6 +92,8 @@ def test_a_damaged_list_during_the_first_sweep_invents_no_loss(postgres):
     with Cluster(*PATIENT, "--store", url) as cluster:  # the source has no host
         cluster.worker(*cluster.start("a"), [late])
         wait_until(lambda: cluster.first.admin("subscriptions")[0]["state"] == "no_source")
+        # While the list is unreadable, only the stored release tells a node of the subscription.
+        wait_until(lambda: postgres.sql(RELEASES, url), "the subscriber's release is stored")
     postgres.sql(DAMAGE, url)
     with serving(url) as node:
         post(node.client.entity("brief", "a"), 3, 4)
