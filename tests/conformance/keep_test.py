@@ -130,7 +130,7 @@ def test_a_stored_tell_uses_no_slot(tapped):
 def test_an_uncertain_call_keeps_the_cause_that_ended_its_retries(runners, package, tmp_path):
     path, runner = tmp_path / "store.db", runners[package]
     with Stage(runners, "--store", f"sqlite:{path}") as stage, Tap(stage.node) as client:
-        with contextlib.closing(sqlite3.connect(path, PATIENCE)) as store:
+        with contextlib.closing(sqlite3.connect(path, timeout=PATIENCE)) as store:
             store.execute("CREATE TRIGGER never BEFORE INSERT ON operations "
                           "BEGIN SELECT RAISE(ABORT, 'no'); END")
         stage.host(package, "r")

@@ -54,7 +54,8 @@ def test_a_message_from_a_deactivated_entity_waits_for_its_hooks_commit(tmp_path
         shop.ask("open", timeout=PATIENCE)
         shop.tell("$passivate")
         sender = senders.get(timeout=PATIENCE)
-        with contextlib.closing(sqlite3.connect(path, PATIENCE, isolation_level=None)) as database:
+        with contextlib.closing(
+                sqlite3.connect(path, timeout=PATIENCE, isolation_level=None)) as database:
             database.execute("BEGIN IMMEDIATE")
             locked.set()
             wait_until(lambda: not node.admin("entity", {"type": "shop", "id": "x"})["active"],
@@ -89,7 +90,7 @@ def test_the_worker_hears_that_its_hooks_commit_has_failed(tmp_path, monkeypatch
         cluster.wait(types=["shop"])
         shop = node.client.entity("shop", "x")
         shop.ask("open", timeout=PATIENCE)
-        with contextlib.closing(sqlite3.connect(path, PATIENCE, isolation_level=None,
+        with contextlib.closing(sqlite3.connect(path, timeout=PATIENCE, isolation_level=None,
                                                 check_same_thread=False)) as database:
             shop.tell("$passivate")
             assert cancels.get(timeout=PATIENCE).discard
@@ -116,7 +117,8 @@ def test_a_stop_counts_a_hooks_change_that_the_store_has_not_confirmed(tmp_path)
         cluster.worker(node, [Shop])
         cluster.wait(types=["shop"])
         node.client.entity("shop", "x").ask("open", timeout=PATIENCE)
-        with contextlib.closing(sqlite3.connect(path, PATIENCE, isolation_level=None)) as database:
+        with contextlib.closing(
+                sqlite3.connect(path, timeout=PATIENCE, isolation_level=None)) as database:
             database.execute("BEGIN IMMEDIATE")
             node.client.entity("shop", "x").tell("$passivate")
             wait_until(lambda: node.counter("uncommitted_bytes"), "the hook has ended")

@@ -75,7 +75,8 @@ def test_full_disk(tmp_path):
 
         def fill():
             # After a checkpoint, a longer log would be written again from its start.
-            with contextlib.closing(sqlite3.connect(tmp_path / "store.db", PATIENCE)) as other:
+            with contextlib.closing(
+                    sqlite3.connect(tmp_path / "store.db", timeout=PATIENCE)) as other:
                 other.execute("PRAGMA wal_checkpoint(TRUNCATE)")
             limit(1000)  # tears the next page
 

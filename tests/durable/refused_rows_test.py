@@ -70,7 +70,7 @@ def node(request, cluster, database, tmp_path):
     if request.param == "postgresql":
         sql(database, INDEX)
     else:
-        with contextlib.closing(sqlite3.connect(path, PATIENCE)) as file:
+        with contextlib.closing(sqlite3.connect(path, timeout=PATIENCE)) as file:
             file.executescript(TRIGGER.format("INSERT") + TRIGGER.format("UPDATE"))
     yield node
     assert node.counter("leases_lost") == 0
