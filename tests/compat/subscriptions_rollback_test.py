@@ -231,3 +231,40 @@ def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(ne
         assert old.stop() == 0
         cluster.wait_settled()
         node.ctl_json("subscriptions", "wait", "recent", "counter")
+
+
+@pytest.mark.parametrize("after", ["now", "oldest"])
+def test_a_change_from_after_0_waits_for_the_end_of_an_upgrade(new_database, after):
+    with trimming(new_database()) as cluster:
+        node = cluster.add("new")
+        add(node, "aaaa")
+        with shardbus.Worker(node.address, [subscriber(0)]):
+            assert expired(node) == {"a": 1}
+        old = cluster.add("old")
+        cluster.wait_settled()
+        with pytest.raises(shardbus.NotReady, match="finish the upgrade first"):
+            cluster.worker(node, [subscriber(after)])
+        assert old.stop() == 0
+        cluster.wait_settled()
+        cluster.worker(node, [subscriber(after)])
+        wait_until(lambda: expired(node) == {}, "the trimmed history is accepted")
+
+
+@pytest.mark.parametrize(("before", "after"), [("now", "oldest"), ("oldest", "now")])
+def test_a_change_of_after_beside_an_older_member_is_no_silent_gap(new_database, before, after):
+    with trimming(new_database()) as cluster:
+        node = cluster.add("new")
+        add(node, 4 * ["written", "untouched"])
+        with shardbus.Worker(node.address, [subscriber(before)]):
+            assert expired(node) == {}
+        old = cluster.add("old")
+        cluster.wait_settled()
+        with shardbus.Worker(node.address, [subscriber(after)]):
+            wait_until(lambda: node.ctl_json("subscriptions")["subscriptions"][0]["after"] == after)
+        assert node.stop() == 0
+        cluster.wait_settled()
+        add(old, 4 * ["written", "born"])
+        assert old.stop() == 0
+        node = cluster.add("newer")
+        cluster.worker(node, [subscriber(after)])
+        assert expired(node) == {"written": 5, "born": 1}

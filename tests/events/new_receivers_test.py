@@ -96,6 +96,25 @@ def test_what_a_receiver_has_had_after_0_is_no_loss(node):
     assert received(node, "third", "oldest") == ["f"]
 
 
+@pytest.mark.parametrize("between", [0, "oldest"])
+@pytest.mark.parametrize("to", ["first", "second"])
+def test_a_return_to_a_former_after_invents_no_loss(tmp_path, between, to):
+    """The restart puts all later writes, also those of origins, under epochs above the start."""
+    with Cluster(*PATIENT, "--store", f"sqlite:{tmp_path}/db") as cluster:
+        (node,) = cluster.start("a")
+        with shardbus.Worker(node.address, [Brief]):
+            write(node, "earlier", 1, 2)
+            with receiver(node, "first"):
+                pass
+        node.restart(kill=False)
+        cluster.worker(node, [Brief])
+        with receiver(node, "first", between):
+            write(node, "born", "a", "b", "c", "d")
+            operate(node, "wait", "late", "brief")
+            had = sorted(text for text in kept(node, "late", "first") if text != "here")
+        assert received(node, to) == (had if to == "first" else ["d"])
+
+
 @pytest.mark.parametrize("after", ["now", "oldest"])
 def test_what_a_former_receiver_has_had_is_no_loss(node, after):
     with receiver(node, "first", after):

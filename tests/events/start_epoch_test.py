@@ -42,7 +42,7 @@ class Databases:
                                         "JOIN shardbus.types USING (type) "
                                         "WHERE name = '$subscriptions'")
         (fields,), *_ = msgpack.unpackb(bytes.fromhex(state), strict_map_key=False)
-        return {"removed": fields[12], "confirmed": fields[14], "start": fields[16]}
+        return {"after": [0, "oldest", "now"][fields[3]], "start": fields[16]}
 
     def serve(self, *texts):
         """Each call leases the source's shards again."""
@@ -51,17 +51,17 @@ class Databases:
             for name in "abcdefgh":
                 post(self.node.client.entity("brief", name), *texts)
 
-    @contextlib.contextmanager
-    def changed_without_a_start(self):
+    def subscribe(self, after):
         self.serve(1, 2)
-        with shardbus.Worker(self.node.address, [Brief, late("oldest")]):
+        with shardbus.Worker(self.node.address, [Brief, late(after)]):
             operate(self.node, "wait", "late", "brief")
             operate(self.node, "pause", "late", "brief")
         self.node.restart(kill=False)
+
+    @contextlib.contextmanager
+    def stuck_floor(self):
         self.sql("first", "ALTER TABLE shardbus.history ADD CONSTRAINT stuck CHECK (false) "
                           "NOT VALID")
-        with shardbus.Worker(self.node.address, [late()]):
-            wait_until(lambda: self.stored()["start"] is None, "the change is stored", TIMEOUT)
         yield
         self.sql("first", "ALTER TABLE shardbus.history DROP CONSTRAINT stuck")
 
@@ -112,21 +112,24 @@ def test_a_move_carries_the_floor_of_a_new_timeline(databases):
     assert databases.floor("second") >= 1000 * int(accepted) > 0
 
 
-@pytest.mark.parametrize("removed", [False, True])
-def test_another_after_gets_its_start_although_its_host_has_stopped(databases, removed):
-    with databases.changed_without_a_start():
-        if removed:
-            remove(databases.node)
-        else:
-            databases.node.restart(kill=False)
-    wait_until(lambda: databases.stored()["start"], "the start is stored", TIMEOUT)
-    assert databases.stored() == {"removed": removed, "confirmed": not removed,
-                                  "start": databases.floor("first")}
+@pytest.mark.parametrize("after", ["now", "oldest"])
+def test_a_worker_that_leaves_after_0_starts_only_once_a_start_is_stored(databases, after):
+    databases.subscribe(0)
+    with databases.stuck_floor(), pytest.raises(shardbus.NotReady, match="has not begun"):
+        shardbus.Worker(databases.node.address, [late(after)]).start().stop()
+    assert databases.stored() == {"after": 0, "start": None}
+    with shardbus.Worker(databases.node.address, [late(after)]):
+        assert databases.stored()["start"] == databases.floor("first") > 0
 
 
-def test_a_removal_before_another_after_has_its_start_hides_no_loss(databases):
+def test_a_removal_just_after_a_change_of_after_hides_no_loss(databases):
     node = databases.node
-    with databases.changed_without_a_start():
+    databases.subscribe("oldest")
+    start = databases.stored()["start"]
+    with databases.stuck_floor():
+        with shardbus.Worker(node.address, [late()]):
+            wait_until(lambda: databases.stored()["after"] == "now", "it is changed", TIMEOUT)
+        assert databases.stored()["start"] == start
         remove(node)
         databases.serve(3, 4)
     with shardbus.Worker(node.address, [Brief, late()]):

@@ -175,10 +175,8 @@ Status Registry::declare(const std::string& receiver, const std::string& source,
     one.epoch = 0;
   }
   const bool changes_after = one.spec.after != spec.after;
-  if (changes_after) {
-    one.doubt_origins();
-    one.start.reset();
-  }
+  if (changes_after) one.doubt_origins();
+  if (changes_after && is_new) one.start.reset();  // its host waits for the confirmation anyway
   if (is_new || changes_after || one.spec.to != spec.to || one.spec.buckets != spec.buckets)
     one.begin_sweep();
   one.spec = spec;

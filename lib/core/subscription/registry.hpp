@@ -13,9 +13,6 @@ struct Subscription {
   // For logs.
   [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
-  [[nodiscard]] bool lacks_start() const {
-    return !start && spec.after != SubscriptionSpec::After::zero;
-  }
   // Whether a lease with that epoch was granted after the start.
   [[nodiscard]] bool precedes(std::uint64_t granted) const { return start && *start < granted; }
   void begin_sweep();
@@ -44,7 +41,8 @@ struct Subscription {
   // origin is younger than that.
   bool has_origins = false;
   // The floor of the source's epochs from the confirmation on; see EpochFloor. It tells the younger
-  // sources apart whenever `has_origins` does not. `after=0` needs none.
+  // sources apart whenever `has_origins` does not. `after=0` needs none, and a change of `after`
+  // keeps it, because no new one could be taken beside a member before 0.4.0.
   std::optional<std::uint64_t> start{};
 };
 

@@ -24,28 +24,28 @@ struct Confirmations::Attempt {
   Status obstacle{Errc::not_ready, "the store or a member is slow to answer; try again"};
   std::uint32_t setbacks = 0;
   bool busy = false;
-  bool lacks_host = false;  // then this round only takes a start, and cannot undo a removal
-  bool is_marked = false;   // by all members, while the registry is damaged
+  bool is_marked = false;  // by all members, while the registry is damaged
   LeaseCensus census{};
   decltype(declaration_of({}, 0)) counted_for{};
 };
 
-bool Confirmations::is_confirmed(const Key& key) const {
+bool Confirmations::has_begun(const Key& key, bool with_start) const {
   const Subscription* const stored = keeper_.registry().find(key.first, key.second);
-  return stored != nullptr && !stored->removed && stored->confirmed;
+  return stored != nullptr && !stored->removed && stored->confirmed &&
+         (!with_start || stored->start);
 }
 
-bool Confirmations::lacks_start(const Key& key) const {
-  const Subscription* const stored = keeper_.registry().find(key.first, key.second);
-  return stored != nullptr && stored->lacks_start();
+// A type that this node hosts itself makes no request, and its release need not be the latest.
+bool Confirmations::needs_start(const Key& key, const SubscriptionSpec& spec) const {
+  return spec.after != SubscriptionSpec::After::zero || keeper_.needs_start(key);
 }
 
-bool Confirmations::is_complete(const Key& key) const {
-  return is_confirmed(key) && !lacks_start(key);
+bool Confirmations::is_complete(const Key& key, const SubscriptionSpec& spec) const {
+  return has_begun(key, needs_start(key, spec));
 }
 
 void Confirmations::want(const Key& key, const SubscriptionSpec& spec) {
-  if (is_complete(key)) return;
+  if (is_complete(key, spec)) return;
   const Time until = parts_.context.now + kHostPatience;
   AttemptPtr& attempt = attempts_[key];
   if (attempt == nullptr) attempt = std::make_shared<Attempt>(Attempt{key, spec, until});
@@ -62,11 +62,6 @@ void Confirmations::review() {
     if (former.contains(key) && !hosted_.contains(key)) attempt->wanted_until = parts_.context.now;
   }
   for (const auto& [key, spec] : hosted_) want(key, spec);
-  for (const Subscription& one : keeper_.registry().all()) {
-    const Key key{one.receiver, one.source};
-    if (one.lacks_start() && !attempts_.contains(key))
-      attempts_[key] = std::make_shared<Attempt>(Attempt{key, one.spec, Time()});
-  }
 }
 
 void Confirmations::request(const std::string& receiver, const release::Description& description) {
@@ -83,10 +78,11 @@ runtime::HostVerdict Confirmations::judge(const std::string& receiver,
     const Key key{receiver, source};
     const auto found = attempts_.find(key);
     const Attempt* const attempt = found == attempts_.end() ? nullptr : found->second.get();
-    if (is_confirmed(key) || (keeper_.is_damaged() && attempt != nullptr && attempt->is_marked))
-      continue;
+    const bool wants_all = spec.after == SubscriptionSpec::After::zero;
+    if (has_begun(key, !wants_all)) continue;
+    if (keeper_.is_damaged() && attempt != nullptr && attempt->is_marked) continue;
     const bool waits = attempt != nullptr && parts_.context.now < attempt->patient_until;
-    if (!waits && spec.after == SubscriptionSpec::After::zero) continue;
+    if (!waits && wants_all) continue;
     std::string why = "the subscription of " + receiver;
     why += " to " + source + (keeper_.has_read() ? " has not begun: " : " may not have begun: ");
     why += attempt != nullptr ? attempt->obstacle.text() : "it waits behind others; try again";
@@ -101,25 +97,20 @@ void Confirmations::step() {
   std::erase_if(attempts_, [this](const auto& entry) {
     const auto& [key, attempt] = entry;
     const bool is_forgotten = attempt->wanted_until + kRemembered <= parts_.context.now;
-    return is_complete(key) ||
-           (is_forgotten && !attempt->busy && !hosted_.contains(key) && !lacks_start(key));
+    return is_complete(key, attempt->spec) ||
+           (is_forgotten && !attempt->busy && !hosted_.contains(key));
   });
   for (const auto& [key, attempt] : attempts_) {
     if (next_round(*attempt) > parts_.context.now) continue;
     attempt->busy = true;
-    attempt->lacks_host = !has_host(*attempt);
     keeper_.refresh([this, attempt = attempt](const Status& read) {
       read ? on_read(attempt) : on_unread(attempt, read);
     });
   }
 }
 
-bool Confirmations::has_host(const Attempt& attempt) const {
-  return parts_.context.now < attempt.wanted_until || hosted_.contains(attempt.key);
-}
-
 Time Confirmations::next_round(const Attempt& attempt) const {
-  const bool is_wanted = has_host(attempt) || lacks_start(attempt.key);
+  const bool is_wanted = parts_.context.now < attempt.wanted_until || hosted_.contains(attempt.key);
   return is_wanted && !attempt.busy ? attempt.not_before : kNever;
 }
 
@@ -154,8 +145,7 @@ void Confirmations::on_unread(const AttemptPtr& attempt, const Status& error) {
 
 void Confirmations::on_read(const AttemptPtr& attempt) {
   attempt->is_marked = false;
-  if (attempt->lacks_host ? !lacks_start(attempt->key) : is_complete(attempt->key))
-    return end_round(*attempt, {});
+  if (is_complete(attempt->key, attempt->spec)) return end_round(*attempt, {});
   if (parts_.context.joining)
     return end_round(*attempt, {Errc::not_ready, "this node has not joined its cluster"});
   if (parts_.context.has_member_before_0_4) {
@@ -166,7 +156,7 @@ void Confirmations::on_read(const AttemptPtr& attempt) {
   }
   const auto& [receiver, source] = attempt->key;
   const Subscription* const stored = keeper_.registry().find(receiver, source);
-  if (stored == nullptr || (stored->removed && !attempt->lacks_host)) return declare(attempt);
+  if (stored == nullptr || stored->removed) return declare(attempt);
   take_census(attempt, *stored);
 }
 
@@ -183,7 +173,8 @@ void Confirmations::declare(const AttemptPtr& attempt) {
 void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& stored) {
   const auto declaration = declaration_of(stored, keeper_.timeline());
   if (std::exchange(attempt->counted_for, declaration) != declaration) attempt->census = {};
-  auto counted = [this, attempt, takes_start = stored.lacks_start()](const Status& known) {
+  const bool takes_start = !stored.start && needs_start(attempt->key, attempt->spec);
+  auto counted = [this, attempt, takes_start](const Status& known) {
     if (!known) return end_round(*attempt, known);
     takes_start ? take_start(attempt) : confirm(attempt, std::nullopt);
   };
@@ -202,12 +193,12 @@ void Confirmations::take_start(const AttemptPtr& attempt) {
 
 void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64_t> start) {
   auto edit = [this, attempt, start](Registry& registry, std::int64_t /*now_ms*/) {
-    Subscription* const one = registry.find(attempt->key.first, attempt->key.second);
+    Subscription* const one = registry.find_live(attempt->key.first, attempt->key.second);
     if (one == nullptr || declaration_of(*one, keeper_.timeline()) != attempt->counted_for ||
         parts_.context.has_member_before_0_4)
       return Status();
-    if (!attempt->lacks_host && !one->removed) one->confirmed = true;
-    if (one->lacks_start()) one->start = start;
+    one->confirmed = true;
+    if (!one->start) one->start = start;
     return Status();
   };
   keeper_.store(std::move(edit),

@@ -13,8 +13,8 @@ namespace shardbus::subscription {
 // Until then, events may be trimmed. Only `after=0` reports that as a gap, so only its hosts start
 // without a confirmation if that takes long.
 //
-// The subscription's start is stored with it. Every node takes the same steps for one that lacks a
-// start, as when its `after` has changed, because its hosts may have stopped.
+// A host with another `after` also waits until the subscription's start is stored, even if it was
+// confirmed for `after=0`.
 class Confirmations {
  public:
   Confirmations(const Parts& parts, RegistryKeeper& keeper) : parts_(parts), keeper_(keeper) {}
@@ -34,12 +34,11 @@ class Confirmations {
   struct Attempt;
   using AttemptPtr = std::shared_ptr<Attempt>;
 
-  [[nodiscard]] bool is_confirmed(const Key& key) const;
-  [[nodiscard]] bool lacks_start(const Key& key) const;
-  [[nodiscard]] bool is_complete(const Key& key) const;
+  [[nodiscard]] bool has_begun(const Key& key, bool with_start) const;
+  [[nodiscard]] bool needs_start(const Key& key, const SubscriptionSpec& spec) const;
+  [[nodiscard]] bool is_complete(const Key& key, const SubscriptionSpec& spec) const;
   void want(const Key& key, const SubscriptionSpec& spec);
   void review();
-  [[nodiscard]] bool has_host(const Attempt& attempt) const;
   [[nodiscard]] Time next_round(const Attempt& attempt) const;
   void on_unread(const AttemptPtr& attempt, const Status& error);
   void on_read(const AttemptPtr& attempt);

@@ -11,6 +11,15 @@ bool belongs_to(const Origin& origin, const Subscription& subscription) {
   return origin.name.starts_with(Origin::name_for(subscription.receiver, ""));
 }
 
+// Over all receivers and each `after` that the source has had.
+std::optional<std::uint64_t> highest_settled(Record& record, const Subscription& subscription) {
+  std::optional<std::uint64_t> settled;
+  for (const Origin& one : EntityPositions::of(record).origins) {
+    if (belongs_to(one, subscription)) settled = std::max(settled.value_or(0), one.settled());
+  }
+  return settled;
+}
+
 }  // namespace
 
 Origin* Origins::find(Record& record, const Subscription& subscription) {
@@ -36,17 +45,22 @@ void Origins::set(Record& record, const Subscription& subscription, Origin value
 
 // A node that does not know the subscription trims without regard to it, even under a mark. Before
 // the first delivery, only an origin shows whether the receiver was owed those events.
+//
+// `after=0` needs none. But its start outlasts it, and so must the record of what was delivered.
 void Origins::ensure(Record& record, const Subscription& subscription) const {
   const SubscriptionSpec::After after = subscription.spec.after;
+  const bool wants_all = after == SubscriptionSpec::After::zero;
   inherit(record, subscription);
-  if (after == SubscriptionSpec::After::zero || !is_missing(record, subscription)) return;
+  if (wants_all ? !subscription.start : !is_missing(record, subscription)) return;
+  const std::optional<std::uint64_t> settled = highest_settled(record, subscription);
+  if (wants_all && settled) return;
   std::uint64_t revision = record.stored.revision;
-  if (keeper_.trusts_origins(subscription)) {
+  if (!wants_all && keeper_.trusts_origins(subscription)) {
     revision = 0;
   } else if (subscription.precedes(record.epoch)) {
-    // A mark without an origin is from another `after`, or from the time of a damaged registry.
+    // A mark without an origin is from `after=0`, or from the time of a damaged registry.
     const auto* const marked = EntityPositions::find(record, subscription.receiver);
-    revision = marked == nullptr ? 0 : marked->mark.intact;
+    revision = settled.value_or(marked == nullptr ? 0 : marked->mark.intact);
   }
   set(record, subscription, {.revision = revision, .after = after, .provisional = true});
 }

@@ -53,6 +53,11 @@ const SubscriptionSpec* RegistryKeeper::declared(const Subscription& subscriptio
   return found == declared_.end() ? nullptr : &found->second.spec;
 }
 
+bool RegistryKeeper::needs_start(const Key& key) const {
+  const auto found = declared_.find(key);
+  return found != declared_.end() && found->second.needs_start;
+}
+
 bool RegistryKeeper::marks(const Key& key) const {
   const Subscription* const stored = registry_.find(key.first, key.second);
   return (stored != nullptr && !stored->removed) || unlisted_.has(key.first, key.second);
@@ -164,7 +169,9 @@ void RegistryKeeper::review_releases() {
         const auto known = declared_.find({type, source});
         const Time since =
             known == declared_.end() ? parts_.context.app_now() : known->second.since;
-        found.insert_or_assign({type, source}, Declared{spec, since, releases.is_hosted()});
+        Declared& latest = found[{type, source}];
+        latest = {spec, since, releases.is_hosted(),
+                  latest.needs_start || spec.after != SubscriptionSpec::After::zero};
       }
     }
   }

@@ -55,6 +55,8 @@ class RegistryKeeper {
   [[nodiscard]] std::uint64_t timeline() const { return timeline_; }
   // By the latest running release that has the subscription; null if none runs.
   [[nodiscard]] const SubscriptionSpec* declared(const Subscription& subscription) const;
+  // Whether any running release has it with `now` or `oldest`.
+  [[nodiscard]] bool needs_start(const Key& key) const;
   // Those whose receivers this node hosts.
   [[nodiscard]] std::map<Key, SubscriptionSpec> hosted() const;
   // See SubscriptionPort.
@@ -80,6 +82,7 @@ class RegistryKeeper {
     SubscriptionSpec spec;
     Time since;         // when this node first heard of it
     bool here = false;  // this node hosts the receiver, so it stores the declaration
+    bool needs_start = false;
   };
   struct Change {
     Edit edit;

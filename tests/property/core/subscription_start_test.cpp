@@ -53,15 +53,18 @@ TEST_F(SubscriptionOrigins, OutlastARestartOfADatabaseButNotItsRestore) {
   EXPECT_FALSE(outlast({}));
 }
 
-TEST_F(SubscriptionOrigins, TheStartLastsUntilAfterChanges) {
-  EXPECT_TRUE(declare({}).lacks_start());
+TEST_F(SubscriptionOrigins, TheStartLastsUntilARemovedOneReturnsWithAnotherAfter) {
+  EXPECT_FALSE(declare({}).start);
   own().start = 3U;
   end_sweep();
   own().doubt_origins();
   own().removed = true;
   EXPECT_EQ(declare({}).start, 3U);
   EXPECT_EQ(declare({.to = "all"}).start, 3U);
-  EXPECT_TRUE(declare({.after = After::oldest}).lacks_start());
+  EXPECT_EQ(declare({.after = After::zero}).start, 3U);
+  EXPECT_EQ(declare({.after = After::oldest}).start, 3U);
+  own().removed = true;
+  EXPECT_FALSE(declare({}).start);
 }
 
 TEST_F(SubscriptionOrigins, OnlyAnEpochAboveTheStartIsLater) {
