@@ -14,7 +14,7 @@ if(SHARDBUS_ASIO_INCLUDE_DIR)
   add_executable(example_telemetry telemetry/server.cpp)
   target_include_directories(example_telemetry SYSTEM PRIVATE ${SHARDBUS_ASIO_INCLUDE_DIR})
   target_link_libraries(example_telemetry PRIVATE shardbus::shardbus shardbus_flags)
-  # Under clang 14, asio 1.22 does not detect coroutines by itself.
+  # Under clang, asio 1.22 does not detect coroutines by itself.
   target_compile_definitions(example_telemetry PRIVATE ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE)
   shardbus_compile_quickly(example_telemetry)
 else()

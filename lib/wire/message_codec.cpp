@@ -100,21 +100,15 @@ void read_reply(Cursor& in, std::uint32_t items, Envelope& out) {
 
 // Appends what `put` writes: at most `most` bytes, of which it returns the end. By way of the stack
 // it would be read again right after it was written in small pieces, which costs more than all the
-// writing; and C++20 fills a string that grows with zeros first.
+// writing.
 template <class Put>
 void append_written(std::string& out, std::size_t most, Put put) {
   const std::size_t before = out.size();
   if (out.capacity() - before < most) [[unlikely]]
     make_room(out, most);
-  const auto write = [&](char* bytes, std::size_t) {
+  out.resize_and_overwrite(before + most, [&](char* bytes, std::size_t) {
     return static_cast<std::size_t>(put(bytes + before) - bytes);
-  };
-#ifdef __cpp_lib_string_resize_and_overwrite
-  out.resize_and_overwrite(before + most, write);
-#else
-  out.resize(before + most);
-  out.resize(write(out.data(), out.size()));
-#endif
+  });
 }
 
 }  // namespace

@@ -29,7 +29,6 @@ std::chrono::minutes take_hours_and_minutes(std::string_view& text) {
   return hours + std::chrono::minutes(take_number(text, 2, 59));
 }
 
-// std::chrono::parse needs GCC 14.
 WideInteger read_rfc_3339(std::string_view text) {
   constexpr std::size_t kDateLength = 10;
   std::chrono::sys_seconds time = std::chrono::sys_days(read_date(text.substr(0, kDateLength)));
