@@ -160,8 +160,6 @@ func (p *peer) awaitSession(ctx context.Context) *Error {
 
 func random() uint64 {
 	var data [8]byte
-	if _, err := rand.Read(data[:]); err != nil {
-		panic(err)
-	}
+	rand.Read(data[:]) // never fails
 	return binary.LittleEndian.Uint64(data[:])
 }

@@ -67,10 +67,10 @@ func (seen comparison) equal(a, b reflect.Value) bool {
 	case reflect.Pointer, reflect.Interface:
 		return seen.equalTargets(a, b)
 	case reflect.Struct:
-		if t := typeOf[time.Time](); a.CanConvert(t) { // its fields differ for one instant
+		if t := reflect.TypeFor[time.Time](); a.CanConvert(t) { // its fields differ for one instant
 			return seen.equal(copyOf(a.Convert(t)), copyOf(b.Convert(t)))
 		}
-		if t := typeOf[url.URL](); seen.loose && a.CanConvert(t) {
+		if t := reflect.TypeFor[url.URL](); seen.loose && a.CanConvert(t) {
 			first, second := a.Convert(t).Interface().(url.URL), b.Convert(t).Interface().(url.URL)
 			return first.String() == second.String()
 		}

@@ -15,7 +15,7 @@ var roleName = regexp.MustCompile(`^[\w.:-]+$`)
 
 func describeProcess(config Config, addresses, slots int) map[string]any {
 	host, _ := os.Hostname() // only a label, so it may be empty
-	host = strings.ToValidUTF8(host[:least(len(host), 100)], "")
+	host = strings.ToValidUTF8(host[:min(len(host), 100)], "")
 	return map[string]any{"id": fmt.Sprintf("%s:%d", host, os.Getpid()), "language": "go",
 		"package": Version, "addresses": addresses, "max_pause_ms": millis(config.MaxPause),
 		"slots": []int{slots}}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 )
 
 func shapeText(t reflect.Type, use usage) string {
@@ -21,8 +22,8 @@ func shapeText(t reflect.Type, use usage) string {
 
 func hasShape[T any](t *testing.T, use usage, want string) {
 	t.Helper()
-	if got := shapeText(typeOf[T](), use); got != strings.Join(strings.Fields(want), "") {
-		t.Errorf("%v is described as %s instead of %s", typeOf[T](), got, want)
+	if got := shapeText(reflect.TypeFor[T](), use); got != strings.Join(strings.Fields(want), "") {
+		t.Errorf("%v is described as %s instead of %s", reflect.TypeFor[T](), got, want)
 	}
 }
 
@@ -53,6 +54,16 @@ func TestShapesOfPlainTypes(t *testing.T) {
 	hasShape[net.IP](t, inState, "any")
 	hasShape[nest](t, inState, "any")
 	hasShape[func()](t, inReply, "any")
+}
+
+func TestTheStandardUUIDIsThatOfOtherLanguages(t *testing.T) {
+	const text = "123e4567-e89b-12d3-a456-426614174000"
+	id := uuid.MustParse(text)
+	hasShape[uuid.UUID](t, inState, "uuid")
+	hasShape[uuid.UUID](t, inReply, "any")
+	loadsAs(t, Type[string]{}, id, text)
+	loadsAs(t, Type[uuid.UUID]{}, text, id)
+	loadsAs(t, Type[uuid.UUID]{}, id[:], id)
 }
 
 func TestShapesFollowTagsAndEmbedding(t *testing.T) {
@@ -128,7 +139,7 @@ func TestADefaultIsWhatTheZeroValueWrites(t *testing.T) {
 		if how.stored {
 			use = inState
 		}
-		value, _ := zeroRecord(shapeOf(typeOf[inner]()), use)
+		value, _ := zeroRecord(shapeOf(reflect.TypeFor[inner]()), use)
 		declared, _ := encode(value, false)
 		if written, _ := how.tryEncode(new(inner)); !sameValue(declared, written) {
 			t.Errorf("the default is %x, but the zero value is %x", declared, written)

@@ -67,7 +67,7 @@ func (d *driver) run(ctx context.Context, next int) {
 			}
 		}
 		pause := d.afterRound(round, backoff)
-		backoff = least(2*backoff, 5*reconnectPause)
+		backoff = min(2*backoff, 5*reconnectPause)
 		d.peer.pauseDialing(ctx, pause)
 	}
 }
@@ -89,9 +89,9 @@ func (d *driver) afterRound(round []ending, backoff time.Duration) time.Duration
 		allPermanent = allPermanent && end.permanent()
 		// The advice of a leaving node says nothing about its successor at that address.
 		if end.retryAfter > 0 && !(d.moving && end.err.Code == ErrNotReady) {
-			pause = least(pause, end.retryAfter)
+			pause = min(pause, end.retryAfter)
 		} else if !end.permanent() {
-			pause = least(pause, backoff)
+			pause = min(pause, backoff)
 		}
 	}
 	d.peer.cannotConnect(problem, allPermanent)

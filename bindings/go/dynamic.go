@@ -18,7 +18,7 @@ const (
 )
 
 var builtinTypes = func() map[string]reflect.Type {
-	byName := map[string]reflect.Type{typeOf[any]().String(): typeOf[any]()}
+	byName := map[string]reflect.Type{reflect.TypeFor[any]().String(): reflect.TypeFor[any]()}
 	for _, value := range []any{false, "", 0, int8(0), int16(0), int32(0), int64(0), uint(0),
 		uint8(0), uint16(0), uint32(0), uint64(0), float32(0), 0.0, struct{}{}, time.Time{},
 		time.Second, json.Number("")} {
@@ -51,7 +51,7 @@ func (w *writer) dynamic(v reflect.Value) error {
 	if members := declaredVariants().members[v.Type()]; members != nil {
 		return w.member(v, members)
 	}
-	if v.Type() == typeOf[error]() && !w.stored {
+	if v.Type() == reflect.TypeFor[error]() && !w.stored {
 		return w.EncodeString(v.Interface().(error).Error())
 	}
 	if w.stored && w.sizedInteger(v.Interface()) {
@@ -167,7 +167,7 @@ func (r *reader) dynamic(v reflect.Value, s *shape, found form) error {
 		return r.concrete(v, s, t)
 	}
 	value, err := r.plain(found)
-	if text, ok := value.(string); ok && s.Type == typeOf[error]() {
+	if text, ok := value.(string); ok && s.Type == reflect.TypeFor[error]() {
 		value = errors.New(text)
 	}
 	if err != nil {
@@ -188,7 +188,7 @@ func (r *reader) plain(found form) (any, error) {
 		return r.plainMap()
 	case formArray:
 		var items []any
-		err := r.nested(reflect.ValueOf(&items).Elem(), shapeOf(typeOf[[]any]()), found)
+		err := r.nested(reflect.ValueOf(&items).Elem(), shapeOf(reflect.TypeFor[[]any]()), found)
 		return items, err
 	case formText:
 		text, err := r.bytes()
@@ -218,7 +218,8 @@ func (r *reader) plainMap() (any, error) {
 	r.depth--
 	var pair [2]any
 	var others map[any]any
-	texts, slots, s := map[string]any{}, reflect.ValueOf(&pair).Elem(), shapeOf(typeOf[any]())
+	texts, slots := map[string]any{}, reflect.ValueOf(&pair).Elem()
+	s := shapeOf(reflect.TypeFor[any]())
 	for ; size > 0; size-- {
 		pair = [2]any{}
 		if err := r.value(slots.Index(0), s); err != nil {

@@ -47,7 +47,7 @@ func unwrapped(value []byte, s *shape) packedFields {
 	if isArray(value[0]) {
 		items, _ = splitContainer(value)
 	}
-	for i, f := range s.saved[:least(len(s.saved), len(items))] {
+	for i, f := range s.saved[:min(len(s.saved), len(items))] {
 		fields[f.key] = items[i]
 	}
 	return fields

@@ -24,7 +24,7 @@ func (p *pace) slow() bool { return p.quick < paceMemory/2 }
 
 func (p *pace) record(took time.Duration) {
 	if p.last = took; took < quickTime {
-		p.quick = least(p.quick+1, paceMemory)
+		p.quick = min(p.quick+1, paceMemory)
 	} else {
 		p.quick /= 2
 	}
@@ -49,7 +49,7 @@ func (x *executor) add(a *activation) {
 
 // summon has up to `count` goroutines on their way to the ready turns.
 func (x *executor) summon(count int) {
-	for ; x.starting < least(count, x.ready.len()); x.starting++ {
+	for ; x.starting < min(count, x.ready.len()); x.starting++ {
 		if last := len(x.idle) - 1; last >= 0 {
 			x.idle[last] <- true
 			x.idle = x.idle[:last]

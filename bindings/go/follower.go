@@ -5,6 +5,7 @@ package shardbus
 import (
 	"context"
 	"errors"
+	"reflect"
 	"strconv"
 	"time"
 )
@@ -167,9 +168,9 @@ func (p *parser) event(row any) CommittedEvent[[]byte] {
 
 func decodeEvent[E any](packed CommittedEvent[[]byte]) (CommittedEvent[E], error) {
 	var event E
-	if err := following.decode(inOwnForm(packed.Event, typeOf[E]()), &event); err != nil {
+	if err := following.decode(inOwnForm(packed.Event, reflect.TypeFor[E]()), &event); err != nil {
 		return CommittedEvent[E]{}, fail(ErrDecodeFailed, "event %d is not a %v: %v",
-			packed.Revision, typeOf[E](), err).because(err)
+			packed.Revision, reflect.TypeFor[E](), err).because(err)
 	}
 	return CommittedEvent[E]{Revision: packed.Revision, Event: event, Cursor: packed.Cursor,
 		Time: packed.Time, Version: packed.Version}, nil

@@ -1,6 +1,6 @@
 module shardbus
 
-go 1.19
+go 1.27
 
 require (
 	github.com/pebbe/zmq4 v1.4.0

@@ -1,7 +1,6 @@
 package shardbus
 
 import (
-	"runtime"
 	"runtime/metrics"
 	"sync"
 )
@@ -28,8 +27,6 @@ func (c *census) start(run func()) {
 func (c *census) count() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if metrics.Read(c.created[:]); c.created[0].Value.Kind() == metrics.KindUint64 {
-		return c.created[0].Value.Uint64() - c.own
-	}
-	return uint64(runtime.NumGoroutine()) // before Go 1.26; one that ends can hide a new one
+	metrics.Read(c.created[:])
+	return c.created[0].Value.Uint64() - c.own
 }

@@ -22,7 +22,8 @@ type heldLocks struct {
 
 func isLock(t reflect.Type) bool {
 	t = pointee(t)
-	return t == typeOf[sync.Mutex]() || t == typeOf[sync.RWMutex]() || t == typeOf[sync.Locker]()
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]() ||
+		t == reflect.TypeFor[sync.Locker]()
 }
 
 // take locks the mutexes of a struct and of the structs that are part of it.

@@ -158,17 +158,17 @@ func (w *writer) checkKey(key reflect.Value, encoded []byte) error {
 
 func (r *reader) mapOrSet(v reflect.Value, s *shape, found form, size int) error {
 	if r.exact || v.IsNil() { // an entry of the initial state may have been deleted
-		v.Set(reflect.MakeMapWithSize(s.Type, least(size, maxPreallocated)))
+		v.Set(reflect.MakeMapWithSize(s.Type, min(size, maxPreallocated)))
 	}
 	keys, values := shapeOf(s.Key()), shapeOf(s.Elem())
 	key, value := reflect.New(keys.Type).Elem(), reflect.New(values.Type).Elem()
 	for i := 0; i < size; i++ {
-		setZero(key)
+		key.SetZero()
 		if err := r.value(key, keys); err != nil {
 			return within("[key]", err)
 		}
 		if found == formMap {
-			setZero(value)
+			value.SetZero()
 			if err := r.value(value, values); err != nil {
 				return withinItem(key, err)
 			}

@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"reflect"
 	"strings"
+	"uuid"
 )
 
 // Libraries are recognised by name, so that the package depends on none of them.
@@ -28,9 +29,9 @@ func isTextual(s *shape) bool {
 	if s.encoder == byBinaryMethod && s.decoder == byBinaryMethod {
 		// A wrapper inherits a MarshalText that drops the scale, so it keeps the binary form.
 		pointer := reflect.PointerTo(s.Type)
-		return pointer.Implements(typeOf[textMethods]()) && (s.Name() == "UUID" ||
+		return pointer.Implements(reflect.TypeFor[textMethods]()) && (s.Name() == "UUID" ||
 			s.PkgPath() == shopspring ||
-			s.Name() == "Decimal" && !pointer.Implements(typeOf[scaledDecimal]()))
+			s.Name() == "Decimal" && !pointer.Implements(reflect.TypeFor[scaledDecimal]()))
 	}
 	return s.encoder == byTextMethod && s.decoder != byMsgpackMethod
 }
@@ -134,7 +135,7 @@ func (r *reader) custom(v reflect.Value, s *shape, found form) error {
 		return err
 	}
 	if r.exact { // a method may add to what is there
-		setZero(v)
+		v.SetZero()
 	}
 	target := v.Addr().Interface()
 	text, isText := item.(str)
@@ -143,6 +144,8 @@ func (r *reader) custom(v reflect.Value, s *shape, found form) error {
 		x.SetString(fmt.Sprint(item), 10)
 	} else if x, ok := target.(*big.Float); ok && r.stored && len(data) > 0 && data[0] < ' ' {
 		err = x.GobDecode(data) // it starts with a version number, unlike the text of 0.2.0
+	} else if x, ok := target.(*uuid.UUID); ok && len(data) == len(x) {
+		copy(x[:], data) // as the UUID libraries write it; this type has no UnmarshalBinary
 	} else if x, ok := target.(encoding.TextUnmarshaler); ok && isText && s.textual {
 		err = x.UnmarshalText(append([]byte{}, text...))
 	} else {

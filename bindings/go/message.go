@@ -115,7 +115,7 @@ func (m *message) pack(s *session, correlation uint64) []byte {
 		p = p.uint(kindTell).uint(greeted).null()
 	} else {
 		p = p.uint(kindAsk).uint(greeted).uint(correlation)
-		left = least(m.left, maxTimeLeft)
+		left = min(m.left, maxTimeLeft)
 	}
 	p = p.text(m.typeName).bytes([]byte(m.id)).text(m.method).null().null() // no generations
 	if p = p.uint(uint64(millis(left))).uint(0); m.headers == nil {

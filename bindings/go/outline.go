@@ -80,7 +80,7 @@ func (o *outliner) value(t reflect.Type, use usage, depth int) any {
 	switch s := shapeOf(t); {
 	case s.hasMethods():
 		return libraryShape(s, use)
-	case t == typeOf[time.Duration]():
+	case t == reflect.TypeFor[time.Duration]():
 		return "duration"
 	case t.Kind() == reflect.Struct && s.asArray:
 		return o.tuple(s, use, depth)
@@ -132,7 +132,7 @@ func libraryShape(s *shape, use usage) any {
 		return "time"
 	case s.trusted && use.modelled() && s.Name() == "Decimal":
 		return "decimal"
-	case s.trusted && use.modelled() && s.Name() == "UUID":
+	case (s.trusted || s.PkgPath() == "uuid") && use.modelled() && s.Name() == "UUID":
 		return "uuid"
 	}
 	return anyShape

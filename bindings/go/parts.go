@@ -61,7 +61,7 @@ func (p *parts) acknowledged(total uint64) {
 	p.confirmed = total
 	for len(p.outgoing) > 0 && p.sent < p.confirmed+partWindow {
 		state := &p.outgoing[0]
-		size := least(len(state.rest), partBytes)
+		size := min(len(state.rest), partBytes)
 		p.send(state.turn, state.rest[:size])
 		if state.rest = state.rest[size:]; len(state.rest) == 0 {
 			state.done()

@@ -2,6 +2,7 @@ package shardbus
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/vmihailenco/msgpack/v5"
 )
@@ -53,7 +54,7 @@ func Query[V any](ctx context.Context, c *Client, typeName string,
 		row.ID = raw.ID
 		if err := decode(raw.View, &row.View); err != nil {
 			return false, fail(ErrDecodeFailed, "the view of %s %q is not a %v: %v",
-				typeName, raw.ID, typeOf[V](), err).because(err)
+				typeName, raw.ID, reflect.TypeFor[V](), err).because(err)
 		}
 		return true, nil
 	})

@@ -73,7 +73,7 @@ func (r *reader) untagged(v reflect.Value, s *shape) error {
 		return err
 	case found == formNil:
 		// A Marshal method may write nil for its zero value.
-		if setZero(v); (r.exact || r.checked) && !isNil(v) && (s.trusted || !s.hasMethods()) {
+		if v.SetZero(); (r.exact || r.checked) && !isNil(v) && (s.trusted || !s.hasMethods()) {
 			return r.misfit(found, s)
 		}
 		return r.decoder.DecodeNil()
@@ -82,7 +82,7 @@ func (r *reader) untagged(v reflect.Value, s *shape) error {
 	case s.decoder != byReflection:
 		return r.custom(v, s, found)
 	case r.stored && r.nilContainer(s, found):
-		setZero(v)
+		v.SetZero()
 		return nil
 	case v.Kind() == reflect.Interface:
 		return r.dynamic(v, s, found)
@@ -104,7 +104,7 @@ func (r *reader) nilContainer(s *shape, found form) bool {
 		return false
 	}
 	fits := (s.Kind() == reflect.Slice || s.Kind() == reflect.Map) && found == s.form ||
-		s.isSet && found == formArray || s.Type == typeOf[any]()
+		s.isSet && found == formArray || s.Type == reflect.TypeFor[any]()
 	if fits {
 		r.seek(r.offset() + 3)
 	}
@@ -189,7 +189,7 @@ func (r *reader) textOrBytes(v reflect.Value, s *shape, found form) error {
 		v.SetBytes(append([]byte{}, data...))
 	default:
 		err = r.checkLength(len(data), s)
-		setZero(v)
+		v.SetZero()
 		copy(v.Bytes(), data)
 	}
 	return err
@@ -231,13 +231,13 @@ func (r *reader) nested(v reflect.Value, s *shape, found form) error {
 
 func (r *reader) list(v reflect.Value, s *shape, size int) error {
 	if v.Kind() == reflect.Slice {
-		v.Set(reflect.MakeSlice(s.Type, least(size, maxPreallocated), least(size, maxPreallocated)))
+		v.Set(reflect.MakeSlice(s.Type, min(size, maxPreallocated), min(size, maxPreallocated)))
 	} else if err := r.checkLength(size, s); err != nil {
 		return err
 	}
 	for i, item := 0, shapeOf(s.Elem()); i < size; i++ {
 		if i == v.Len() {
-			longer := reflect.MakeSlice(s.Type, least(size, 4*i), least(size, 4*i))
+			longer := reflect.MakeSlice(s.Type, min(size, 4*i), min(size, 4*i))
 			reflect.Copy(longer, v)
 			v.Set(longer)
 		}

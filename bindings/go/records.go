@@ -202,7 +202,7 @@ func (r *reader) field(v reflect.Value, f *field) error {
 	}
 	// This is how a nil embedded pointer is sent, and how 0.2.0 stored it.
 	if found == formNil && f.behindPointer && (r.mayOmit || r.checked) {
-		setZero(f.in(v, true))
+		f.in(v, true).SetZero()
 		return r.decoder.DecodeNil()
 	}
 	if f.intern && found == formText {
@@ -252,7 +252,7 @@ func sentKeysText(s *shape) string {
 func emptyOmitted(v reflect.Value, s *shape, seen []*field) {
 	for _, f := range s.pointers {
 		if pointer := f.in(v, false); pointer.IsValid() && !containsAny(f, seen) {
-			setZero(pointer)
+			pointer.SetZero()
 		}
 	}
 	for _, f := range s.saved[:len(s.sent)] {
@@ -261,7 +261,7 @@ func emptyOmitted(v reflect.Value, s *shape, seen []*field) {
 		case value.Kind() == reflect.Map:
 			value.Set(reflect.MakeMap(f.Type))
 		default:
-			setZero(value)
+			value.SetZero()
 		}
 	}
 }

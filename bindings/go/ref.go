@@ -1,6 +1,9 @@
 package shardbus
 
-import "context"
+import (
+	"context"
+	"reflect"
+)
 
 const enqueueType = "$enqueue"
 
@@ -82,7 +85,7 @@ func Ask[R any](ctx context.Context, to Ref, method string, payload any) (R, err
 func decodeReply[R any](data []byte, reply *R, typeName, method string) *Error {
 	if err := decodePayload(data, reply); err != nil {
 		return fail(ErrDecodeFailed, "the reply of %s.%s is not a %v: %v",
-			typeName, method, typeOf[R](), err).because(err)
+			typeName, method, reflect.TypeFor[R](), err).because(err)
 	}
 	return nil
 }

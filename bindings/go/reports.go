@@ -31,7 +31,7 @@ func (r *reports) release(turn uint64, held time.Duration) {
 
 // take returns the envelope, which is valid until the next take.
 func (r *reports) take() []byte {
-	p := r.envelope[:0].array(4 + least(r.releases, 1)).uint(kindCompleted).uint(0).null()
+	p := r.envelope[:0].array(4 + min(r.releases, 1)).uint(kindCompleted).uint(0).null()
 	if p = p.array(r.ends).raw(r.ended); r.releases > 0 {
 		p = p.array(r.releases).raw(r.released)
 	}

@@ -27,7 +27,7 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 	slot, hasSlot := m.ensureOperation(deadline.Sub(began))
 	var uncertain *Error // of an attempt that may have taken effect
 	var overload *Error
-	for attempts, backoff := 1, least(r.Backoff, r.MaxBackoff); ; attempts++ {
+	for attempts, backoff := 1, min(r.Backoff, r.MaxBackoff); ; attempts++ {
 		if m.repeat = uncertain != nil; m.repeat {
 			m.setHeader("$repeat", true)
 		}
@@ -40,7 +40,7 @@ func (r RetryPolicy) ask(ctx context.Context, p *peer, m *message) ([]byte, *Err
 			return reply, err
 		}
 		pause := err.pause(ctx, backoff/2+upTo(backoff/2))
-		backoff = least(2*backoff, r.MaxBackoff)
+		backoff = min(2*backoff, r.MaxBackoff)
 		transient := err.Code.Retryable() || err.Code == ErrStopped // another node may be up
 		again := transient && attempts != r.MaxAttempts && time.Until(deadline) > pause &&
 			ctx.Err() == nil && !p.isClosed()
@@ -97,7 +97,7 @@ func upTo(most time.Duration) time.Duration { return time.Duration(random() % ui
 func (e *Error) pause(ctx context.Context, usual time.Duration) time.Duration {
 	spread := e.RetryAfter
 	if deadline, bounded := ctx.Deadline(); bounded {
-		spread = least(spread, time.Until(deadline)-e.RetryAfter)
+		spread = min(spread, time.Until(deadline)-e.RetryAfter)
 	}
 	advised := e.RetryAfter
 	if spread > 0 {

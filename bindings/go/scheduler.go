@@ -148,8 +148,8 @@ func (s *scheduler) countAnswer(size int) {
 func (s *scheduler) grant() {
 	window, backlog := workerWindow, workerBacklog
 	next := amount{
-		least(s.received.envelopes+window.envelopes, s.finished.envelopes+backlog.envelopes),
-		least(s.received.bytes+window.bytes, s.finished.bytes+backlog.bytes)}
+		min(s.received.envelopes+window.envelopes, s.finished.envelopes+backlog.envelopes),
+		min(s.received.bytes+window.bytes, s.finished.bytes+backlog.bytes)}
 	if next.envelopes >= s.granted.envelopes+window.envelopes/4 ||
 		next.bytes >= s.granted.bytes+window.bytes/4 {
 		s.granted = next
@@ -292,7 +292,7 @@ func (s *scheduler) inspect() time.Duration {
 		mu.Unlock()
 		busy := busyGoroutines()
 		mu.Lock()
-		pool.review(busy-least(busy, x.starting), now)
+		pool.review(busy-min(busy, x.starting), now)
 		s.sampled = now
 	}
 	s.session.flush()

@@ -85,7 +85,7 @@ func (s *session) closeReports() {
 func (s *session) makeRoom(size int) {
 	r := &s.reports
 	size += len(r.ended) + len(r.released) + itemOverhead
-	if r.count() >= least(frameBatch-1, s.welcome.batch) || size > least(flushBytes, s.welcome.frame) {
+	if r.count() >= min(frameBatch-1, s.welcome.batch) || size > min(flushBytes, s.welcome.frame) {
 		s.closeReports()
 		s.flush()
 	}
@@ -97,8 +97,8 @@ func (s *session) buffer(envelope []byte) {
 		return
 	}
 	last := len(s.frames) - 1
-	if last >= 0 && s.inLastFrame < least(frameBatch, s.welcome.batch) &&
-		len(s.frames[last])+len(envelope) <= least(flushBytes, s.welcome.frame) {
+	if last >= 0 && s.inLastFrame < min(frameBatch, s.welcome.batch) &&
+		len(s.frames[last])+len(envelope) <= min(flushBytes, s.welcome.frame) {
 		s.frames[last] = append(s.frames[last], envelope...)
 		s.inLastFrame++
 		return

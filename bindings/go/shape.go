@@ -72,14 +72,12 @@ type shape struct {
 
 var shapes sync.Map // by type
 
-func typeOf[T any]() reflect.Type { return reflect.TypeOf((*T)(nil)).Elem() }
-
 func shapeOf(t reflect.Type) *shape {
 	if known, ok := shapes.Load(t); ok {
 		return known.(*shape)
 	}
 	s := &shape{Type: t, encoder: encoderOf(t), decoder: decoderOf(t), form: formOfType(t),
-		isTime: t == typeOf[time.Time]()}
+		isTime: t == reflect.TypeFor[time.Time]()}
 	if t.Kind() == reflect.Struct {
 		if s.layout = layoutOf(t); s.asArray {
 			s.form = formArray
@@ -88,7 +86,7 @@ func shapeOf(t reflect.Type) *shape {
 	if s.registered() {
 		s.encoder, s.decoder = byMsgpackMethod, byMsgpackMethod
 	}
-	s.isSet = t.Kind() == reflect.Map && t.Elem().ConvertibleTo(typeOf[struct{}]())
+	s.isSet = t.Kind() == reflect.Map && t.Elem().ConvertibleTo(reflect.TypeFor[struct{}]())
 	s.textual, s.trusted = isTextual(s), isTrusted(s)
 	shapes.Store(t, s)
 	return s
@@ -186,5 +184,3 @@ func exposed(v reflect.Value) reflect.Value {
 	}
 	return reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
 }
-
-func setZero(v reflect.Value) { v.Set(reflect.Zero(v.Type())) }

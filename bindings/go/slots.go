@@ -95,7 +95,7 @@ func (t *turn) suspect(now time.Duration) bool {
 // patience is how long a computing turn keeps other entities out. It grows with the turns that have
 // outlasted it, so that a backlog of long ones does not move into the worker.
 func (s *slots) patience(t *turn) time.Duration {
-	return computeTime + least(2*t.pace.last, computeTime*time.Duration(s.overdue/s.size))
+	return computeTime + min(2*t.pace.last, computeTime*time.Duration(s.overdue/s.size))
 }
 
 // review releases the turns that the goroutines which were busy at `now` do not account for.
@@ -103,8 +103,8 @@ func (s *slots) review(busy int, now time.Duration) {
 	if s.running == 0 {
 		s.foreign = [2]int{s.foreign[1], busy}
 	}
-	s.foreign[1] = least(s.foreign[1], busy)
-	computing := busy - s.overdue - least(s.foreign[0], s.foreign[1])
+	s.foreign[1] = min(s.foreign[1], busy)
+	computing := busy - s.overdue - min(s.foreign[0], s.foreign[1])
 	for i := len(s.holders) - 1; i >= 0; i-- {
 		switch t := s.holders[i]; {
 		case i >= computing && t.suspect(now):
@@ -126,6 +126,6 @@ func (s *slots) plan(now time.Duration) {
 	newest := s.holders[len(s.holders)-1]
 	age := now - newest.began
 	if s.due = now; newest.pace.blocked == 0 || age >= blockingTime {
-		s.due += least(inspectInterval+age/4, tickInterval)
+		s.due += min(inspectInterval+age/4, tickInterval)
 	}
 }

@@ -46,7 +46,7 @@ func (found *traits) add(t reflect.Type, marshaled bool, seen map[reflect.Type]b
 			f := t.Field(i)
 			found.locksItself = found.locksItself || marshaled && holdsNoData(f.Type)
 			switch {
-			case f.Type == typeOf[sync.Mutex]() || f.Type == typeOf[sync.RWMutex]():
+			case f.Type == reflect.TypeFor[sync.Mutex](), f.Type == reflect.TypeFor[sync.RWMutex]():
 				found.locks = true
 			case tagparser.Parse(f.Tag.Get("msgpack")).Name == "-" || holdsNoData(f.Type):
 				found.unsaved, found.locksItself = true, found.locksItself || marshaled

@@ -116,7 +116,7 @@ func (r *treeReader) readArray(depth int) ([]any, error) {
 	if err = r.check(size, depth, err); err != nil {
 		return nil, err
 	}
-	items := make([]any, 0, least(size, 16))
+	items := make([]any, 0, min(size, 16))
 	for len(items) < size && err == nil {
 		var item any
 		item, err = r.read(depth - 1)
@@ -142,11 +142,4 @@ func (r *treeReader) readMap(depth int) (map[string]any, error) {
 		}
 	}
 	return items, err
-}
-
-func least[T ~int | ~int64 | ~uint64](a, b T) T {
-	if a < b {
-		return a
-	}
-	return b
 }

@@ -133,7 +133,8 @@ func Handle[S, P, R any](t *Type[S], method string,
 		}
 		return handle(ctx, entityOf[S](turn), payload)
 	}
-	t.handlers[method] = handler{run: run, payload: typeOf[P](), reply: typeOf[R]()}
+	t.handlers[method] = handler{run: run, payload: reflect.TypeFor[P](),
+		reply: reflect.TypeFor[R]()}
 }
 
 // HandleRead is Handle for a method that changes nothing. No state is saved after it, and such
@@ -154,11 +155,11 @@ func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 	if t.defined && t.events == nil && t.Persistence == PersistState {
 		t.Persistence = PersistEvents
 	}
-	if t.events != nil && t.events.declared != typeOf[E]() {
+	if t.events != nil && t.events.declared != reflect.TypeFor[E]() {
 		t.replacedEvents = t.events.declared
 	}
 	t.events = &eventCodec{
-		declared: typeOf[E](),
+		declared: reflect.TypeFor[E](),
 		encode: func(event any, how rules) ([]byte, error) {
 			typed := event.(E)
 			return how.encode(reflect.ValueOf(&typed).Elem())
@@ -178,7 +179,7 @@ func Apply[S, E any](t *Type[S], apply func(state *S, event E)) {
 // View sets the function whose result Query finds for a durable entity: a small struct or map, or
 // nil for none. The result is committed with each change. The function must change nothing itself.
 func View[S, V any](t *Type[S], view func(state *S) V) {
-	t.typedView = viewer[S]{func(state *S) any { return view(state) }, typeOf[V]()}
+	t.typedView = viewer[S]{func(state *S) any { return view(state) }, reflect.TypeFor[V]()}
 }
 
 type viewer[S any] struct {
@@ -295,8 +296,8 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 		source: t, notices: notes, saving: saving, loading: storing, behaviour: t.behaviour(),
 		events: t.events, upgradeState: t.UpgradeState, upgradeEvent: t.UpgradeEvent,
 		handlers: map[string]handler{}, limited: t.MaxConcurrency > 0,
-		stateless: typeOf[S]().Size() == 0, stateType: typeOf[S](),
-		traits: traitsOf(typeOf[S]()), hasNew: t.New != nil, defined: t.defined}
+		stateless: reflect.TypeFor[S]().Size() == 0, stateType: reflect.TypeFor[S](),
+		traits: traitsOf(reflect.TypeFor[S]()), hasNew: t.New != nil, defined: t.defined}
 	k.loading.strict, k.loading.allKeys = t.StrictState, t.StrictState || k.durable()
 	for name, handler := range t.handlers {
 		handler.cancellable, handler.calls = listed(t.Cancellable, name), new(atomic.Uint64)
@@ -341,7 +342,7 @@ func (t *Type[S]) compile(config Config) (*kind, *Error) {
 
 func (t *Type[S]) checkStorable(lenient *notices) error {
 	durable := t.Persistence != PersistNone
-	if err := checkStorable(typeOf[S](), lenient, durable); err != nil || t.events == nil {
+	if err := checkStorable(reflect.TypeFor[S](), lenient, durable); err != nil || t.events == nil {
 		return err
 	}
 	if t.replacedEvents != nil { // the stored events of one would be replayed as the other

@@ -83,8 +83,8 @@ func decode(data []byte, target any) error { return rules{}.decode(data, target)
 
 // decodePayload is decode for a message or reply, where a missing number must not become 0.
 func decodePayload[T any](data []byte, target *T) error {
-	if (len(data) == 0 || data[0] == msgpcode.Nil) && needsValue(typeOf[T]()) {
-		return fmt.Errorf("there is no value; send one, or declare a *%v", typeOf[T]())
+	if (len(data) == 0 || data[0] == msgpcode.Nil) && needsValue(reflect.TypeFor[T]()) {
+		return fmt.Errorf("there is no value; send one, or declare a *%v", reflect.TypeFor[T]())
 	}
 	if quickScalar(data, target) {
 		return nil
@@ -99,7 +99,7 @@ func decodeParameters[T any](data []byte, target *T, checks bool) error {
 		return decodePayload(data, target)
 	}
 	if len(data) == 0 || data[0] == msgpcode.Nil {
-		if s := shapeOf(typeOf[T]()); s.isRecord() && !s.asArray || needsValue(s.Type) {
+		if s := shapeOf(reflect.TypeFor[T]()); s.isRecord() && !s.asArray || needsValue(s.Type) {
 			return decodePayload(data, target)
 		}
 		data = []byte{msgpcode.Nil}

@@ -2,6 +2,7 @@ package shardbus
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"sync"
 	"sync/atomic"
@@ -36,15 +37,15 @@ func declaredVariants() variants {
 func Variant[I any](members map[string]I) error {
 	declaring.Lock()
 	defer declaring.Unlock()
-	t, known := typeOf[I](), declaredVariants()
+	t, known := reflect.TypeFor[I](), declaredVariants()
 	if t.Kind() != reflect.Interface || t.PkgPath() == "" {
 		return fail(ErrInvalidArgument, "%v cannot be a variant; declare an interface for it", t)
 	}
-	next := variants{cloneMap(known.members), cloneMap(known.names)}
+	next := variants{map[reflect.Type]map[string]reflect.Type{}, map[reflect.Type]string{}}
+	maps.Copy(next.members, known.members)
+	maps.Copy(next.names, known.names)
 	next.members[t] = map[string]reflect.Type{}
-	for name, member := range known.members[t] {
-		next.members[t][name] = member
-	}
+	maps.Copy(next.members[t], known.members[t])
 	for name, member := range members {
 		if problem := next.add(t, name, reflect.TypeOf(member)); problem != "" {
 			return fail(ErrInvalidArgument, "member %q of %v %s", name, t, problem)
@@ -52,14 +53,6 @@ func Variant[I any](members map[string]I) error {
 	}
 	allVariants.Store(next)
 	return nil
-}
-
-func cloneMap[V any](original map[reflect.Type]V) map[reflect.Type]V {
-	own := map[reflect.Type]V{}
-	for key, value := range original {
-		own[key] = value
-	}
-	return own
 }
 
 func (all variants) add(variant reflect.Type, name string, member reflect.Type) (problem string) {

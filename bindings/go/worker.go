@@ -155,7 +155,7 @@ func (s *session) offerNothing(deadline time.Time) {
 func (w *Worker) giveUp(unfinished []string) *Error {
 	text := "the worker stopped before the handoff was complete"
 	if len(unfinished) > 0 {
-		text += ", and abandoned " + strings.Join(unfinished[:least(len(unfinished), 3)], ", ")
+		text += ", and abandoned " + strings.Join(unfinished[:min(len(unfinished), 3)], ", ")
 	}
 	if len(unfinished) > 3 {
 		text += fmt.Sprintf(" and %d more", len(unfinished)-3)

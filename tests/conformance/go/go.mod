@@ -1,6 +1,6 @@
 module runner
 
-go 1.19
+go 1.27
 
 require (
 	github.com/google/uuid v1.6.0

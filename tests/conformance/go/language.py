@@ -2,15 +2,13 @@
 
 import os
 import pathlib
-import re
 
 import toolchain
 from toolchain import ROOT, cached, readme_blocks, run
 
 HERE = pathlib.Path(__file__).parent
 PACKAGE = ROOT / "bindings/go"
-# A release of staticcheck reads only the Go versions of its time. Keyed by the oldest minor.
-STATICCHECK = {26: "v0.8.2", 25: "v0.7.0", 23: "v0.6.1", 22: "v0.5.1", 19: "v0.4.7"}
+STATICCHECK = "v0.8.2"
 # Tests share these, because Go compiles its standard library again for each set of flags.
 QUICK = {**os.environ, "CGO_CFLAGS": "-O0", "GOGC": "400"}
 QUICK_FLAGS = ("-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w")
@@ -29,14 +27,12 @@ def build():
 
 
 def _staticcheck():
-    minor = int(re.search(r"go1\.(\d+)", run("go", "version"))[1])
-    version = next(release for oldest, release in STATICCHECK.items() if minor >= oldest)
-
     def install(folder):
-        run("go", "install", f"honnef.co/go/tools/cmd/staticcheck@{version}", cwd=folder,
+        run("go", "install", f"honnef.co/go/tools/cmd/staticcheck@{STATICCHECK}", cwd=folder,
             env={**os.environ, "GOBIN": str(folder)})
 
-    return cached(f"staticcheck-{version}-go{minor}", [], install) / "staticcheck"
+    compiler = run("go", "env", "GOVERSION").split()[0]  # it cannot read a newer one's output
+    return cached(f"staticcheck-{STATICCHECK}-{compiler}", [], install) / "staticcheck"
 
 
 def lint_module(module):
