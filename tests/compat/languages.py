@@ -44,7 +44,7 @@ def typescript_names(folder):
 def typescript(frozen, folder):
     _install_typescript(folder)
     shutil.copy(frozen / "program.ts", folder)
-    run("node", "--no-opt", "node_modules/typescript/bin/tsc", "--strict", "--skipLibCheck",
+    run("node_modules/shardbus/node_modules/.bin/tsc", "--strict", "--skipLibCheck",
         "--module", "nodenext", "--lib", "esnext", "--types", "node", "program.ts", cwd=folder)
     return ["node", folder / "program.js"]
 

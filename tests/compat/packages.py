@@ -24,8 +24,7 @@ def typescript(version: str) -> pathlib.Path:
     def build(folder: pathlib.Path) -> None:
         shutil.copytree(package, folder, dirs_exist_ok=True)
         (folder / "node_modules").symlink_to((current / "node_modules").resolve())
-        run("node", "--no-opt", "node_modules/.bin/tsc", "--noCheck", "--noResolve", "--lib", "es5",
-            "--declaration", "false", cwd=folder)
+        run("node_modules/.bin/tsc", "--noCheck", "--declaration", "false", cwd=folder)
 
     if version == TODAY:
         return current

@@ -60,7 +60,7 @@ export function mechanismOf(address: Address, signal?: AbortSignal): Promise<str
     let greeting = Buffer.alloc(0);
     const socket = connect({ ...address, timeout: PROBE_MS, signal },
       () => socket.write(GREETING_START));
-    socket.on("data", (data) => {
+    socket.on("data", (data: Buffer) => {
       greeting = Buffer.concat([greeting, data]);
       if (greeting.length >= 32) socket.destroy();
     });

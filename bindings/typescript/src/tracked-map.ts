@@ -53,12 +53,12 @@ export class TrackedMap<Key, Item> extends Map<Key, Readonly<Item>> {
     super.clear();
   }
 
-  // Newer engines have these two, and theirs would not call `set`.
-  getOrInsert(key: Key, item: Readonly<Item>): Readonly<Item> {
+  // The inherited versions of these two would not call `set`.
+  override getOrInsert(key: Key, item: Readonly<Item>): Readonly<Item> {
     return this.getOrInsertComputed(key, () => item);
   }
 
-  getOrInsertComputed(key: Key, make: (key: Key) => Readonly<Item>): Readonly<Item> {
+  override getOrInsertComputed(key: Key, make: (key: Key) => Readonly<Item>): Readonly<Item> {
     if (!this.has(key)) this.set(key, make(key));
     return this.get(key)!;
   }

@@ -17,8 +17,7 @@ export async function within<Result>(
   promise: Promise<Result>, timeoutMs: number, signal: AbortSignal | undefined, late: () => Result,
 ): Promise<Result> {
   signal?.throwIfAborted();
-  let interrupt!: () => void;
-  const interrupted = new Promise<undefined>((done) => interrupt = () => done(undefined));
+  const { promise: interrupted, resolve: interrupt } = Promise.withResolvers<void>();
   const timer = setTimeout(interrupt, timeoutMs);
   const unlisten = signal && onAbort(signal, interrupt);
   try {

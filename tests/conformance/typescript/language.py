@@ -5,7 +5,6 @@ import json
 import pathlib
 import shutil
 
-import node_js
 from toolchain import ROOT, cached, readme_blocks, run
 
 HERE = pathlib.Path(__file__).parent
@@ -22,8 +21,6 @@ def _copy(folder):
 
 
 def _dependencies(with_linter=False):
-    node_js.put_on_path()
-
     def install(folder):
         package = json.loads((PACKAGE / "package.json").read_text())
         package["devDependencies"] = {
@@ -42,8 +39,7 @@ def _compile(name, modules, projects):
         shutil.copytree(HERE, folder / "conformance")
         (folder / "node_modules").symlink_to(modules)
         for project in projects:
-            run("node", "--no-opt", "--min-semi-space-size=32", modules / ".bin/tsc", "--project",
-                *project.split(), cwd=folder)
+            run(modules / ".bin/tsc", "--project", *project.split(), cwd=folder)
 
     return cached(name, [*(PACKAGE / part for part in PARTS), HERE], compile_all)
 
@@ -52,7 +48,7 @@ def _compile(name, modules, projects):
 def compiled():
     """Returns the folder of the built package and runner. Checking types is left to `lint`."""
     return _compile("typescript", _dependencies(), [
-        ". --noCheck", "conformance --noCheck --noResolve --lib es5"])
+        ". --noCheck", "conformance --noCheck"])
 
 
 def checked():
@@ -82,7 +78,7 @@ def run_example(folder, address):
     archive = source / run("npm", "pack", "--silent", cwd=source).split()[-1]
     (project / "package.json").write_text('{"type": "module"}')
     (project / "wallet.ts").write_text(example)
-    run(*INSTALL, archive, "typescript@5", "@types/node@20", cwd=project)
+    run(*INSTALL, archive, "typescript@7", "@types/node@26", cwd=project)
     run("node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--types", "node", "wallet.ts",
         cwd=project)
     for total in (5, 10):
