@@ -18,7 +18,7 @@ POM = (java.PACKAGE / "pom.xml").read_text()
 DEPENDENCIES = POM[POM.index("<dependencies>"):POM.index("<build>")]
 MODULES = "requires com.fasterxml.jackson.databind; requires com.fasterxml.jackson.datatype.jdk8;" \
           " requires org.zeromq.jeromq;"
-KOTLIN = "2.0.21"
+KOTLIN = "2.4.21"
 
 
 def dependency(group: str, name: str, version: str) -> str:
@@ -32,7 +32,7 @@ def resolve(folder: pathlib.Path, content: str) -> str:
         "<project><modelVersion>4.0.0</modelVersion><groupId>example</groupId>"
         f"<artifactId>guest</artifactId><version>1</version>{content}</project>")
     java.maven(folder, folder / "target", "-Dmdep.outputFile=classpath", "-DincludeScope=runtime",
-               "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath")
+               "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath")
     return (folder / "classpath").read_text()
 
 
@@ -66,7 +66,7 @@ def fixture_address() -> Iterator[str]:
         yield address
 
 
-@pytest.mark.parametrize(("boot", "jackson"), [("3.2.12", "2.16.2"), ("3.3.13", ""), ("3.4.7", "")])
+@pytest.mark.parametrize(("boot", "jackson"), [("3.2.12", "2.16.2"), ("3.3.13", ""), ("4.2.0", "")])
 def test_all_values_under_spring_boot(tmp_path: pathlib.Path, boot: str, jackson: str) -> None:
     libraries = under_spring_boot(
         tmp_path, boot, jackson and f"<jackson-bom.version>{jackson}</jackson-bom.version>")
@@ -117,9 +117,9 @@ def test_kotlin(tmp_path: pathlib.Path) -> None:
         return resolve(tmp_path, f"<dependencies>{dependency(*library)}</dependencies>")
 
     compiler = fetch("org.jetbrains.kotlin", "kotlin-compiler-embeddable", KOTLIN)
-    module = fetch("com.fasterxml.jackson.module", "jackson-module-kotlin", "2.20.0")
+    module = fetch("com.fasterxml.jackson.module", "jackson-module-kotlin", "2.23.0")
     path = f"{classes()}:{java.libraries()}:{module}"
     run(*JAVA, "-cp", compiler, "org.jetbrains.kotlin.cli.jvm.K2JVMCompiler", "-no-stdlib",
-        "-jvm-target", "17", "-cp", path, "-d", tmp_path, GUESTS / "KotlinCases.kt")
+        "-jvm-target", "25", "-cp", path, "-d", tmp_path, GUESTS / "KotlinCases.kt")
     assert_passed(json.loads(
         run(*JAVA, "-cp", f"{tmp_path}:{path}", "io.shardbus.Cases", "KotlinCases")))

@@ -1,6 +1,5 @@
 """The Java package. Maven's repository and all build output are in the cache."""
 
-import fcntl
 import os
 import pathlib
 import re
@@ -18,13 +17,10 @@ SHORT_LIVED = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"
 
 
 def maven(project, output, *arguments):
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with open(CACHE / "maven.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # Maven 3.8 does not lock its repository
-        return run(
-            "mvn", "--batch-mode", "--no-transfer-progress", "--file", project / "pom.xml",
-            f"-Dmaven.repo.local={CACHE / 'maven'}", f"-Dshardbus.output={output}", *arguments,
-            cwd=output.parent, env={**os.environ, "MAVEN_OPTS": " ".join(SHORT_LIVED)})
+    return run(
+        "mvn", "--batch-mode", "--no-transfer-progress", "--file", project / "pom.xml",
+        f"-Dmaven.repo.local={CACHE / 'maven'}", f"-Dshardbus.output={output}", *arguments,
+        cwd=output.parent, env={**os.environ, "MAVEN_OPTS": " ".join(SHORT_LIVED)})
 
 
 def libraries():
@@ -40,8 +36,8 @@ def libraries():
 
 
 def javac(class_path, output, *folders):
-    run("javac", *(f"-J{flag}" for flag in SHORT_LIVED), "--release", "17", "-encoding", "UTF-8",
-        "-Xlint:all", "-Werror", "-proc:none", "-cp", class_path, "-d", output,
+    run("javac", *(f"-J{flag}" for flag in SHORT_LIVED), "--release", "25", "-Xlint:all",
+        "-Werror", "-cp", class_path, "-d", output,
         *(path for folder in folders for path in folder.rglob("*.java")))
 
 

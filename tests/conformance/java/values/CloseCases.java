@@ -84,7 +84,8 @@ final class CloseCases {
 
   public static void deathOfTheOldNodeFailsOnlyWhatItHeld() throws Exception {
     for (boolean acknowledged : List.of(false, true)) {
-      try (ScriptedNode other = new ScriptedNode(); ScriptedNode node = new ScriptedNode()) {
+      try (ScriptedNode other = new ScriptedNode();
+          ScriptedNode node = new ScriptedNode()) {
         Client client = node.open(() -> Client.connect(options(node.address, other.address)), 2);
         final var old = ask(client, "old");
         tell(client, "old");
@@ -118,8 +119,10 @@ final class CloseCases {
   }
 
   public static void addressesThatAreDownOrLeavingAreSkipped() throws Exception {
-    try (ScriptedNode down = new ScriptedNode(); ScriptedNode one = new ScriptedNode();
-        ScriptedNode other = new ScriptedNode(); ScriptedNode node = new ScriptedNode()) {
+    try (ScriptedNode down = new ScriptedNode();
+        ScriptedNode one = new ScriptedNode();
+        ScriptedNode other = new ScriptedNode();
+        ScriptedNode node = new ScriptedNode()) {
       down.kill();
       final Client client = node.open(() -> Client.connect(
           options(node.address, down.address, one.address, other.address, node.address)), 100);

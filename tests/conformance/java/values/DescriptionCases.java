@@ -33,7 +33,11 @@ import java.util.stream.IntStream;
 
 /** A worker describes exactly what its codec accepts and writes, and "any" where it cannot know. */
 final class DescriptionCases {
-  enum Stage { OPEN, @JsonProperty("paid") PAID }
+  enum Stage {
+    OPEN,
+    @JsonProperty("paid")
+    PAID
+  }
 
   record Line(long count, String note) {}
 

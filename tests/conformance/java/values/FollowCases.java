@@ -48,7 +48,8 @@ final class FollowCases {
   }
 
   public static void followerKeepsTheOrderAndResumes() throws Exception {
-    try (Hosted room = roomOfThree(); var all = room.entity().follow(0, Event.class)) {
+    try (Hosted room = roomOfThree();
+        var all = room.entity().follow(0, Event.class)) {
       room.ask("say", 600);
       room.ask("say", 600);
       for (int number = 1; number <= 1203; number++) {
@@ -92,7 +93,8 @@ final class FollowCases {
   }
 
   public static void followerTellsKindsApartAndPassesMisfit() throws Exception {
-    try (Hosted room = roomOfThree(); var older = room.entity().follow(2, OlderLeft.class)) {
+    try (Hosted room = roomOfThree();
+        var older = room.entity().follow(2, OlderLeft.class)) {
       room.ask("leave", null);
       equal(List.of(new Said(3), new Left(4, Instant.EPOCH)),
           events(room, HistoryQuery.after(2), Event.class));

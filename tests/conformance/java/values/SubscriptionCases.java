@@ -101,7 +101,8 @@ final class SubscriptionCases {
             throw failure;
           }
         });
-    try (Worker payers = payers("debtor"); Worker worker = Worker.start(options(), type)) {
+    try (Worker payers = payers("debtor");
+        Worker worker = Worker.start(options(), type)) {
       pay(payers.entity("debtor", "fails"), 1, 13, 2);
       pay(payers.entity("debtor", "unknown"), 0, 4);
       pay(payers.entity("debtor", "rejects"), 14, 3);
