@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.regex.Pattern;
+import java.util.stream.Gatherers;
 import org.msgpack.value.Value;
 
 /** A handler's code shows whether it may leave work running. */
@@ -62,6 +63,8 @@ final class CodeScanCases {
         .action("executor", Void.class, (self, context, none) -> self.pool.execute(() -> {}))
         .action("service", Void.class, (self, context, none) -> self.service.later(() -> {}))
         .action("parallel", Void.class, (self, context, none) -> self.items.parallelStream())
+        .action("gatherer", Void.class, (self, context, none) -> List.of(1, 2).stream()
+            .gather(Gatherers.mapConcurrent(2, self.items::add)).iterator().next())
         .action("dropped", Void.class, Shop::line)
         .handler("no stage", Void.class, (self, context, none) -> self.inherited(context, none))
         .handler("race", Void.class, (self, context, none) ->
@@ -74,6 +77,7 @@ final class CodeScanCases {
     expect(false, EntityType.of("shop", Shop::new)
         .action("stream", Void.class, (self, context, none) -> self.items.removeIf("a"::equals))
         .handler("service", String.class, (self, context, item) -> self.service.price(item + 1))
+        .action("print", Void.class, (self, context, none) -> IO.println(self.items))
         .handler("returned", Void.class, Shop::line)
         .handler("composed", Void.class, (self, context, none) ->
             self.line(context, none).thenCompose(first -> self.line(context, none)))

@@ -29,7 +29,7 @@ final class Harmless {
       + "|java.(nio|net|util.random|util.concurrent.atomic).[\\w$]+#.*"
       + "|java.util.(?!Timer|Observ|ServiceLoader)[\\w$]+#.*"
       + "|java.lang.(String\\w*|Char\\w+|Boolean|Byte|Short|Integer|Long|Float|Double|Number"
-      + "|(Strict)?Math|Enum|Record|Iterable|Comparable|System|Object)#.*"
+      + "|(Strict)?Math|Enum|Record|Iterable|Comparable|System|IO|Object)#.*"
       + "|java.lang.Class#(get|is|cast|desired).*|java.lang.Runtime#(?!addShutdownHook).*"
       + "|java.lang.Thread#(sleep|currentThread|interrupted|isInterrupted|getName|onSpinWait)"
       + "|java.util.concurrent.(Concurrent|CopyOnWrite|TimeUnit|ThreadLocalRandom).*"
@@ -37,7 +37,7 @@ final class Harmless {
       + "|java.util.concurrent.(Completable)?Future#(<init>|join|get|getNow|is.*|allOf"
       + "|(completed|failed)(Future|Stage))");
   private static final Pattern WAKES_THREADS =
-      Pattern.compile(".*#(parallel|notify).*|java.util.stream.StreamSupport#.*");
+      Pattern.compile(".*#(parallel|notify|mapConcurrent).*|java.util.stream.StreamSupport#.*");
   // Their result completes only after their source and their function have.
   private static final Pattern CHAINING = Pattern.compile(
       "java.util.concurrent.(CompletableFuture|CompletionStage)#((then(Apply|Accept|Run|Compose)"
