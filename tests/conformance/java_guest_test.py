@@ -13,6 +13,7 @@ from toolchain import run
 
 java = language("java")
 GUESTS = pathlib.Path(__file__).parent / "java_guests"
+SHOP = GUESTS / "shop/Shop.java"
 JAVA = ("java", *java.SHORT_LIVED)
 POM = (java.PACKAGE / "pom.xml").read_text()
 DEPENDENCIES = POM[POM.index("<dependencies>"):POM.index("<build>")]
@@ -49,7 +50,7 @@ def under_spring_boot(folder: pathlib.Path, version: str, properties: str = "") 
 
 
 def run_guest(libraries: str, address: str) -> str:
-    return run(*JAVA, "-cp", f"{classes()}:{libraries}", GUESTS / "Shop.java", address)
+    return run(*JAVA, "-cp", f"{classes()}:{libraries}", SHOP, address)
 
 
 def assert_passed(failures: dict[str, str]) -> None:
@@ -108,7 +109,7 @@ def test_as_a_module(tmp_path: pathlib.Path, address: str, declarations: str,
     paths = (["-p", f"{output}:{jar}:{libraries}"] if libraries_are_modules
              else ["-p", f"{output}:{jar}", "-cp", libraries])
     # Maven compiles with the libraries that a module does not require on the class path.
-    run("javac", *paths, "-cp", libraries, "-d", output, descriptor, GUESTS / "Shop.java")
+    run("javac", *paths, "-cp", libraries, "-d", output, descriptor, SHOP)
     assert expected in run(*JAVA, *paths, "-m", "shop/shop.Shop", address)
 
 
