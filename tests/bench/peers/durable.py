@@ -130,7 +130,7 @@ BENCH = "shardbusctl bench durable --no-baseline --json"
 
 # The packages' only install script reports the download.
 RESTATE = Peer("restate", ("node", "npm", "unshare", "nsenter", "ip"),
-               "install Node.js 20 or newer, util-linux and iproute2",
+               "install Node.js 26 or newer, util-linux and iproute2",
                ("npm install --ignore-scripts --no-audit --no-fund",),
                lambda: version_in(pinned("restate/package.json"), "restate-server"), start_restate,
                layout="durable", warm_up_s=10, warm_up_asks=5000)

@@ -8,13 +8,6 @@ const ENTITIES = 1000;
 const CONNECTIONS = 4; // Restate allows 1,000 streams on each
 const local = (port) => `http://127.0.0.1:${port}`;
 
-// The SDK needs it, and Node.js 20 lacks it.
-Promise.withResolvers ??= () => {
-  const parts = {};
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
-  return parts;
-};
-
 function serve(port) {
   const counter = restate.object({
     name: "counter",
