@@ -3,6 +3,25 @@
 
 get_target_property(soversion shardbus SOVERSION)
 
+# The systems that get the packages have an older C++ runtime than the compiler. This folder has
+# links to the compiler's, and its licence, for these packages and for those of bin/package.
+set(runtime ${PROJECT_BINARY_DIR}/gcc-runtime)
+set(as_the_linker PATHS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} NO_DEFAULT_PATH
+    NO_CMAKE_FIND_ROOT_PATH NO_CACHE)
+find_file(libgcc libgcc.a ${as_the_linker})
+string(REGEX REPLACE ".*/([^/]+)/libgcc.a$" "\\1" gcc_version ${libgcc})
+configure_file(gcc-runtime.txt.in ${runtime}/gcc-runtime.txt @ONLY)
+foreach(name IN ITEMS libstdc++.so.6 libgcc_s.so.1)
+  unset(found)
+  find_file(found ${name} ${as_the_linker})
+  string(REPLACE ".so" "-shardbus.so" alias ${name})  # stage.cmake says why
+  file(REMOVE ${runtime}/${name} ${runtime}/${alias})
+  if(found)
+    file(CREATE_LINK ${found} ${runtime}/${name} SYMBOLIC)
+    file(CREATE_LINK ${name} ${runtime}/${alias} SYMBOLIC)
+  endif()
+endforeach()
+
 set(CPACK_GENERATOR DEB)
 set(CPACK_VERBATIM_VARIABLES ON)
 # The project has no mail address. Whoever distributes packages overrides this with cpack -D.
@@ -17,7 +36,7 @@ set(CPACK_DEBIAN_PACKAGE_RELEASE 1)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_ENABLE_COMPONENT_DEPENDS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${CMAKE_LIBRARY_OUTPUT_DIRECTORY})
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${CMAKE_LIBRARY_OUTPUT_DIRECTORY} ${runtime})
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 
@@ -25,6 +44,8 @@ set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/stage.cmake)
 set(CPACK_SHARDBUS_LIBDIR ${CMAKE_INSTALL_LIBDIR})
 set(CPACK_SHARDBUS_ARCHITECTURE ${CMAKE_LIBRARY_ARCHITECTURE})
 set(CPACK_SHARDBUS_PROGRAMS ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set(CPACK_SHARDBUS_RUNTIME ${runtime})
+set(CPACK_SHARDBUS_SOVERSION ${soversion})
 
 # shardbus_package(<component> NAME n SECTION s SUMMARY s TEXT t [NEEDS component ...]
 #                  [DEPENDS package ...] [CONTROL file ...])

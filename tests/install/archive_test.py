@@ -20,11 +20,15 @@ def moved(tmp_path_factory):
     return out
 
 
-def test_only_the_c_and_cpp_runtimes_come_from_the_system(moved):
+def test_only_glibc_comes_from_the_system(moved):
     loaded = re.findall(r"(\S+)\.so\S* => (.*)", run("ldd", *moved.glob("bin/*")))
     outside = {name for name, path in loaded if not path.startswith(str(moved))}
-    assert {"libc"} <= outside <= {"libc", "libm", "libpthread", "libresolv", "libgcc_s",
-                                   "libstdc++"}
+    assert {"libc"} <= outside <= {"libc", "libm", "libdl", "libpthread", "libresolv"}
+    assert {"libstdc++", "libgcc_s"} <= {name for name, _ in loaded}
+
+
+def test_the_bundled_libraries_have_every_symbol(moved):
+    assert not re.findall(r".*(?:undefined|not found).*", run("ldd", "-r", *moved.glob("bin/*")))
 
 
 def test_every_library_has_its_licence_and_the_glibc_is_stated(moved):
@@ -33,6 +37,8 @@ def test_every_library_has_its_licence_and_the_glibc_is_stated(moved):
     assert set(licences) == {path.name for path in moved.glob("lib/*")
                              if "shardbus" not in path.name}
     assert all((moved / "licenses" / name).read_bytes() for name in licences.values())
+    assert "RUNTIME LIBRARY EXCEPTION" in (moved / "licenses/gcc-runtime.txt").read_text()
+    assert (moved / "licenses/common-licenses/GPL-3").exists()
     stated = re.search(r"glibc 2\.\d+ or later", (moved / "README.md").read_text())[0]
     if "bookworm" in index:
         assert stated in (SOURCE / "lib/docs/start/installing.md").read_text()

@@ -15,6 +15,7 @@ from debian_root import DOWNLOADS, clean_root, container, needs_root, run_online
 pytestmark = needs_root
 INSTALL = "apt-get install -y --no-install-recommends"
 RUNTIME = " ".join(f"./{name}_*.deb" for name in (debs.LIBRARY, debs.HTTP, debs.PROGRAMS))
+# Debian's own compiler and CMake cannot build shardbus, but must still build programs that use it.
 TOOLS = "g++ cmake ninja-build python3-zmq python3-msgpack logrotate"
 CTL = ("shardbusctl --client-key /etc/shardbus/keys/admin.key_secret "
        "--server-key /etc/shardbus/keys/node.key --timeout 30s")
@@ -84,6 +85,14 @@ def test_the_readme_program_builds_against_the_development_package(machine, root
     (root / "srv/main.cpp").write_text("\n".join(blocks("README.md", "cpp")))
     assert machine.run("cd /srv && g++ -std=c++20 main.cpp $(pkg-config --cflags --libs shardbus)\n"
                        "./a.out 2>/dev/null") == "5\n"
+
+
+def test_a_program_that_was_linked_with_an_earlier_release_runs(machine):
+    """Such a program has no run path, so it loads Debian's C++ runtime first."""
+    loaded = machine.run("cd /srv && g++ -std=c++20 main.cpp -DMSGPACK_NO_BOOST -o earlier "
+                         "-lshardbus -Wl,--allow-shlib-undefined\nldd earlier")
+    assert re.search(r"libstdc\+\+\.so\.6 => \S+-linux-gnu/libstdc", loaded), loaded
+    assert machine.run("/srv/earlier 2>/dev/null") == "5\n"
 
 
 def test_cmake_finds_all_three_libraries(machine):

@@ -23,6 +23,15 @@ def run(*command, status=0, **options):
     return done.stdout
 
 
+def debian_runtime():
+    """Returns the files of Debian's own C++ runtime, which a newer one may hide on this machine."""
+    listed = map(pathlib.Path, run("dpkg-query", "--listfiles", "libstdc++6", "libgcc-s1").split())
+    files = [path for path in listed if re.fullmatch(r"lib.*\.so[.\d]+", path.name)
+             and not path.is_symlink()]
+    assert len(files) == 2, files
+    return files
+
+
 def build(folder, *settings):
     """Returns the file of each package by name. A strict umask must not affect them."""
     run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", folder,

@@ -1,9 +1,9 @@
 """The contents and dependencies of the Debian packages, without installing them."""
 
 import re
+import tomllib
 
 import pytest
-import tomllib
 import yaml
 from daemons import SOURCE, Daemon, ctl, environment, run_daemon
 from debs import (
@@ -15,11 +15,15 @@ from debs import (
     PROGRAMS,
     SOVERSION,
     contents,
+    debian_runtime,
     field,
     run,
 )
 
 LIBDIR = "/usr/lib/" + run("c++", "-print-multiarch").strip()
+RUNTIME = f"{LIBDIR}/shardbus{SOVERSION}"
+BINARIES = ["/usr/bin/shardbusd", "/usr/bin/shardbusctl", f"{LIBDIR}/libshardbus.so",
+            f"{LIBDIR}/libshardbus-http.so", f"{LIBDIR}/libshardbus.so.6.0.0"]
 UNIT = "usr/lib/systemd/system/shardbusd.service"
 CONFIG = "etc/shardbus/shardbusd.toml"
 
@@ -27,7 +31,9 @@ CONFIG = "etc/shardbus/shardbusd.toml"
 def test_each_file_is_in_its_package(packages):
     headers = {f"/usr/{path.relative_to(SOURCE)}" for path in (SOURCE / "include").rglob("*.hpp")}
     expected = {
-        LIBRARY: {f"{LIBDIR}/libshardbus.so.{SOVERSION}"},
+        LIBRARY: {f"{LIBDIR}/libshardbus.so.{SOVERSION}", f"{RUNTIME}/libstdc++.so.6",
+                  f"{RUNTIME}/libgcc_s.so.1",
+                  f"/usr/share/doc/{LIBRARY}/third-party/gcc-runtime.txt"},
         HTTP: {f"{LIBDIR}/libshardbus-http.so.{SOVERSION}"},
         DEVELOPMENT: headers | {f"{LIBDIR}/{name}" for name in (
             "libshardbus.so", "libshardbus-http.so", "libshardbus.a", "pkgconfig/shardbus.pc",
@@ -54,7 +60,7 @@ def test_modes_and_owners(packages):
 
 
 @pytest.mark.parametrize("name, own, others", [
-    (LIBRARY, [], {"libc6", "libstdc++6", "libzmq5", "libpq5", "libsqlite3-0"}),
+    (LIBRARY, [], {"libc6", "libzmq5", "libpq5", "libsqlite3-0"}),
     (HTTP, [LIBRARY], {"libc6"}),
     (DEVELOPMENT, [LIBRARY, HTTP], {"libmsgpack-cxx-dev", "libzmq3-dev", "libpq-dev"}),
     (PROGRAMS, [LIBRARY, HTTP], {"libc6", "adduser"})])
@@ -69,21 +75,56 @@ def test_dependencies(request, kind, name, own, others):
         others = {other for other in others if other == "adduser" or other.endswith("-dev")}
     assert {entry.partition(" ")[0] for entry in depends} >= others
     assert name == DEVELOPMENT or not any("-dev" in entry for entry in depends)
+    assert not any(entry.startswith(("libstdc++", "libgcc")) for entry in depends)
 
 
-@pytest.mark.parametrize("path", ["/usr/bin/shardbusd", "/usr/bin/shardbusctl",
-                                  f"{LIBDIR}/libshardbus.so", f"{LIBDIR}/libshardbus-http.so"])
-def test_binaries_are_stripped_and_have_no_run_path(unpacked, path):
+@pytest.mark.parametrize("path", [*BINARIES, f"{RUNTIME}/libstdc++.so.6",
+                                  f"{RUNTIME}/libgcc_s.so.1"])
+def test_binaries_are_stripped_and_search_only_the_private_folder(unpacked, path):
     headers = run("readelf", "--section-headers", "--dynamic", f"{unpacked}{path}")
     assert ".dynsym" in headers
-    assert not re.search(r"\.symtab|RUNPATH|RPATH", headers)
+    assert ".symtab" not in headers
+    assert re.findall(r"\((RUNPATH|RPATH)\).*\[(.*)\]", headers) == [("RUNPATH", RUNTIME)]
+
+
+def as_installed(unpacked, **more):
+    """The environment in which the loader finds what it would after an installation."""
+    return environment(LD_LIBRARY_PATH=f"{unpacked}{LIBDIR}:{unpacked}{RUNTIME}", **more)
+
+
+@pytest.mark.parametrize("path", BINARIES[:4])
+def test_the_only_cpp_runtime_is_the_packaged_one(unpacked, path):
+    listed = run("ldd", "-r", f"{unpacked}{path}", env=as_installed(unpacked))
+    assert not re.search("undefined|not found", listed), listed
+    folders = re.findall(r"=> (\S+)/lib(?:stdc\+\+|gcc_s)", listed)
+    assert folders == [f"{unpacked}{RUNTIME}"] * 2
+
+
+def test_the_libraries_work_where_debians_runtime_was_loaded_first(unpacked, tmp_path):
+    """That is so in a program which was linked with an earlier release."""
+    variables = as_installed(unpacked, LD_PRELOAD=" ".join(map(str, debian_runtime())))
+    for path in BINARIES:
+        listed = run("ldd", "-r", f"{unpacked}{path}", env=variables)
+        assert not re.search("undefined|not found", listed), listed
+    program = tmp_path / "shardbusd"
+    program.write_text(
+        "#!/bin/sh\n" + "".join(f"export {name}='{variables[name]}'\n"
+                                for name in ("LD_LIBRARY_PATH", "LD_PRELOAD"))
+        + f'exec {unpacked}/usr/bin/shardbusd "$@"\n')
+    program.chmod(0o755)
+    with Daemon("--store", f"sqlite:{tmp_path}/a.db", "--builtin-persistence", "state",
+                program=program) as node:
+        assert run(unpacked / "usr/bin/shardbusctl", "--node", node.ready().address, "--timeout",
+                   "60s", "ask", "counter", "a", "add", '{"amount": 5}', env=variables) == "5\n"
+        node.process.terminate()
+        assert node.process.wait(60) == 0
 
 
 @pytest.mark.parametrize("program", ["shardbusd", "shardbusctl"])
 def test_the_packaged_programs_run_with_the_packaged_libraries(packages, unpacked, program):
     version = field(packages[PROGRAMS], "Version").partition("-")[0]
     assert run(unpacked / "usr/bin" / program, "--version",
-               env=environment(LD_LIBRARY_PATH=f"{unpacked}{LIBDIR}")) == f"{program} {version}\n"
+               env=as_installed(unpacked)) == f"{program} {version}\n"
 
 
 def test_build_system_files_name_the_packaged_paths(unpacked):
@@ -94,6 +135,9 @@ def test_build_system_files_name_the_packaged_paths(unpacked):
     locations = re.findall(r'(?:IMPORTED_LOCATION_\w+|INCLUDE_DIRECTORIES) "(/.*)"', exports)
     assert len(locations) >= 5 and "${_IMPORT_PREFIX}/" not in exports
     assert [path for path in locations if not (unpacked / path[1:]).exists()] == []
+    (option,) = re.findall(r"-Wl,\S+", run("pkg-config", "--libs", "shardbus", env=variables))
+    assert f"-rpath,{RUNTIME}," in option and f",{RUNTIME}/libstdc++.so.6," in option
+    assert exports.count(option) == 2  # the shared and the static library
 
 
 def test_files_in_etc_are_conffiles(packages):

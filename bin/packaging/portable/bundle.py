@@ -7,21 +7,20 @@ import shutil
 from pathlib import Path
 from typing import NamedTuple
 
-from notices import write_notices
+from notices import GCC_LIBRARIES, write_notices
 from steps import ROOT, PackagingError, run
 
 PROGRAMS = ("shardbusd", "shardbusctl")
 SUMMARY = "The shardbus broker and its command-line tool"
-# Every manylinux system has these. A bundled C++ runtime would need a newer glibc than the rest.
-SYSTEM = re.compile(r"ld-linux|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+)\.so")
-# For GLIBCXX_3.4.N, the first manylinux_2_M that promises it.
-GLIBC_WITH_GLIBCXX = {29: 34, 30: 35, 31: 39, 32: 39, 33: 39}
+# Every manylinux system has these. Its C++ runtime is older than the compiler's, so that is bundled.
+SYSTEM = re.compile(r"ld-linux|lib(c|m|dl|rt|pthread|resolv)\.so")
+RUNTIME = "gcc-runtime"  # in the build folder; see ../CMakeLists.txt
 COMPONENTS = {"libsqlite3.": "SQLITE", "libpq.": "POSTGRESQL", "libshardbus-http.": "HTTP"}
 README = """\
 # shardbus-server {version}
 
 {summary}: `shardbusd` and `shardbusctl`, with their libraries.
-They need Linux on {machine} with glibc 2.{glibc} or later, and its libstdc++ (GLIBCXX_3.4.{cxx}).
+They need Linux on {machine} with glibc 2.{glibc} or later.
 `licenses/INDEX.txt` lists the bundled code.
 
 The package is in no registry. To build it, set `SHARDBUS_URL` to the repository's git URL:
@@ -45,7 +44,10 @@ def _libraries(build: Path) -> dict[str, Path]:
     for program in programs:
         if not program.is_file():
             raise PackagingError(f"{program} does not exist; build it, or leave out --build")
-    listed = run("ldd", *programs, env={"PATH": os.defpath, "LD_LIBRARY_PATH": build / "lib"})
+    if not (build / RUNTIME).is_dir():
+        raise PackagingError(f"{build / RUNTIME} does not exist; configure {build} again")
+    listed = run("ldd", *programs,
+                 env={"PATH": os.defpath, "LD_LIBRARY_PATH": f"{build}/lib:{build / RUNTIME}"})
     if missing := re.search(r"(\S+) => not found", listed):
         raise PackagingError(f"the programs need {missing[1]}; package them where they were built")
     found = {name: Path(path) for name, path in re.findall(r"(\S+) => (.+) \(0x", listed)
@@ -61,21 +63,18 @@ def _copy(source: Path, target: Path, own: bool) -> None:
     target.parent.mkdir(parents=True, exist_ok=True)
     shutil.copyfile(source, target)
     target.chmod(0o755)
-    if own:
+    if own or source.name in GCC_LIBRARIES:  # Debian's are stripped already
         run("strip", "--strip-unneeded", target)
     # Unlike RUNPATH, RPATH wins over LD_LIBRARY_PATH and is inherited by indirect dependencies.
     if own or run("patchelf", "--print-rpath", target).strip():
         run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib", target)
 
 
-def _requirements(folder: Path) -> tuple[int, int]:
-    """Returns the last number of the oldest glibc and GLIBCXX that will do."""
+def _oldest_glibc(folder: Path) -> int:
+    """Returns the last number of the oldest glibc that will do."""
     versions = run("objdump", "--private-headers", *folder.glob("bin/*"), *folder.glob("lib/*"))
     versions = versions.replace("GLIBC_ABI_DT_RELR", "GLIBC_2.36")
-    glibc, cxx = (max(map(int, re.findall(pattern, versions)))
-                  for pattern in (r"GLIBC_2\.(\d+)", r"GLIBCXX_3\.4\.(\d+)"))
-    here = int(platform.libc_ver()[1].split(".")[1])
-    return max(glibc, min(here, GLIBC_WITH_GLIBCXX.get(cxx, here))), cxx
+    return max(map(int, re.findall(r"GLIBC_2\.(\d+)", versions)))
 
 
 def make_bundle(build: Path, folder: Path) -> Bundle:
@@ -86,9 +85,9 @@ def make_bundle(build: Path, folder: Path) -> Bundle:
     for name, path in libraries.items():
         _copy(path, folder / "lib" / name, own=name not in foreign)
     version = run(folder / "bin/shardbusd", "--version", env={}).split()[1]
-    glibc, cxx = _requirements(folder)
-    write_notices(folder / "licenses", foreign)
+    glibc = _oldest_glibc(folder)
+    write_notices(folder / "licenses", foreign, build / RUNTIME / "gcc-runtime.txt")
     shutil.copyfile(ROOT / "LICENSE", folder / "LICENSE")
     (folder / "README.md").write_text(README.format(
-        version=version, summary=SUMMARY, machine=platform.machine(), glibc=glibc, cxx=cxx))
+        version=version, summary=SUMMARY, machine=platform.machine(), glibc=glibc))
     return Bundle(folder, version, glibc)

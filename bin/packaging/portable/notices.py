@@ -1,4 +1,4 @@
-"""Collects the licences of bundled code from the Debian packages that it came from."""
+"""Collects the licences of bundled code from GCC and from the Debian packages it came from."""
 
 import re
 import shutil
@@ -8,12 +8,14 @@ from pathlib import Path
 from steps import ROOT, PackagingError, run
 
 HEADER_ONLY = (ROOT / "bin/packaging/header-only.txt").read_text().split()
+GCC_LIBRARIES = ("libgcc_s.so.1", "libstdc++.so.6")
 INTRODUCTION = """\
 shardbus is under the licence in ../LICENSE. The table names the third-party code in this package.
 Its licences are in this folder, and the texts that they cite are in common-licenses.
 
 The libraries are dynamically linked, and you may replace them. To get the source of one, run
 `apt-get source SOURCE` on {system}.
+The source of GCC's runtime libraries is named in their licence file.
 
 FILE\tLICENCE\tSOURCE
 """
@@ -34,12 +36,17 @@ def _owner(library: Path, owners: Mapping[str, str]) -> str:
                          "build with the system's libraries")
 
 
-def write_notices(folder: Path, libraries: Mapping[str, Path]) -> None:
+def write_notices(folder: Path, libraries: Mapping[str, Path], gcc_notice: Path) -> None:
     shutil.copytree("/usr/share/common-licenses", folder / "common-licenses")
     owners = _owners()
-    parts = [(f"lib/{name}", _owner(path, owners)) for name, path in sorted(libraries.items())]
+    parts = [(f"lib/{name}", _owner(path, owners)) for name, path in sorted(libraries.items())
+             if name not in GCC_LIBRARIES]
     system = re.findall(r'PRETTY_NAME="(.*)"', Path("/etc/os-release").read_text())[0]
     index = INTRODUCTION.format(system=system)
+    shutil.copyfile(gcc_notice, folder / gcc_notice.name)
+    version = re.findall(r"of GCC (\S+),", gcc_notice.read_text())[0]
+    index += "".join(f"lib/{name}\t{gcc_notice.name}\tgcc={version}\n"
+                     for name in GCC_LIBRARIES if name in libraries)
     for file, package in parts + [("(compiled in)", package) for package in HEADER_ONLY]:
         name = package.partition(":")[0]
         licence = Path("/usr/share/doc", name, "copyright")

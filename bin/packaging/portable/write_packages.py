@@ -12,6 +12,7 @@ from bundle import PROGRAMS, SUMMARY, Bundle, make_bundle
 from steps import ROOT, PackagingError, run
 
 HERE = Path(__file__).parent
+PYTHON = (ROOT / ".python-version").read_text().strip()
 
 
 def copy_binding(language: str, work: Path) -> Path:
@@ -38,7 +39,7 @@ def write_wheels(bundle: Bundle, work: Path) -> None:
     (info / "METADATA").write_text(
         f"Metadata-Version: 2.1\nName: shardbus-server\nVersion: {bundle.version}\n"
         f"Summary: {SUMMARY}\nLicense: Apache-2.0, and those in shardbus_server/licenses\n"
-        "Requires-Python: >=3.9\nDescription-Content-Type: text/markdown\n\n"
+        f"Requires-Python: >={PYTHON}\nDescription-Content-Type: text/markdown\n\n"
         + (bundle.folder / "README.md").read_text())
     (info / "WHEEL").write_text(
         "Wheel-Version: 1.0\nGenerator: shardbus\nRoot-Is-Purelib: false\n"
