@@ -49,6 +49,7 @@ console chromium-driver     program:chromedriver
 monitoring prometheus       program:prometheus
 packaging dpkg-dev          program:dpkg-shlibdeps
 packaging file              program:file
+packaging patchelf          program:patchelf
 portable ca-certificates    optional
 portable binutils           program:objdump
 portable patchelf           program:patchelf
@@ -79,7 +80,7 @@ full    doxygen             program:doxygen
 full    curl                program:curl
 full    debootstrap         program:debootstrap
 full    systemd-container   program:systemd-nspawn
-full    g++-aarch64-linux-gnu program:aarch64-linux-gnu-g++
+full    binutils-aarch64-linux-gnu program:aarch64-linux-gnu-ld
 full    qemu-user           program:qemu-aarch64
 full    iproute2            program:ip
 full    libclang-rt-22-dev  optional

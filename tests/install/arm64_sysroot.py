@@ -1,4 +1,4 @@
-"""Debian 12's arm64 libraries, unpacked into a cached folder.
+"""Debian 12's arm64 libraries and conda-forge's GCC runtime, unpacked into a cached folder.
 
 apt runs with a private state, so this needs no root and leaves the machine's packages alone.
 """
@@ -17,12 +17,13 @@ from debs import run
 from pypi import CACHE
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
+RUNTIME = ["libstdcxx-devel_linux-aarch64=16", "libgcc-devel_linux-aarch64=16"]
 
 
 def wanted_packages() -> list[str]:
-    """Returns the libraries that tests/run installs for a native build, and the C++ runtime."""
+    """Returns the libraries that tests/run installs for a native build, and the C library."""
     setup = (SOURCE / "bin/lib/setup.sh").read_text()
-    return [*re.findall(r"^(?:product|tests) +(\S+-dev) ", setup, re.M), "libstdc++6"]
+    return [*re.findall(r"^(?:product|tests) +(\S+-dev) ", setup, re.M), "libc6-dev"]
 
 
 def download(packages: list[str], state: pathlib.Path) -> list[pathlib.Path]:
@@ -59,10 +60,16 @@ def unpack(files: list[pathlib.Path], root: pathlib.Path) -> None:
             link.symlink_to(os.path.relpath(root / target.relative_to("/"), link.parent))
 
 
+def add_runtime(root: pathlib.Path) -> None:
+    assert shutil.which("micromamba"), "install micromamba, which fetches GCC's runtime for arm64"
+    run("micromamba", "create", "-y", "-p", root / "opt/gcc", "--override-channels",
+        "-c", "conda-forge", *RUNTIME)
+
+
 def sysroot() -> pathlib.Path:
     """Returns the folder, which is made on first use and whenever the list of packages changes."""
     packages = wanted_packages()
-    key = hashlib.sha256(" ".join(packages).encode()).hexdigest()[:12]
+    key = hashlib.sha256(" ".join(packages + RUNTIME).encode()).hexdigest()[:12]
     root = CACHE / f"debian-12-arm64-{key}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(root.with_suffix(".lock"), "w") as lock:
@@ -72,5 +79,6 @@ def sysroot() -> pathlib.Path:
             shutil.rmtree(unfinished, ignore_errors=True)
             with tempfile.TemporaryDirectory() as state:
                 unpack(download(packages, pathlib.Path(state)), unfinished)
+            add_runtime(unfinished)
             unfinished.rename(root)
     return root

@@ -15,7 +15,7 @@ from debs import run
 
 pytestmark = pytest.mark.skipif(not shutil.which("micromamba"), reason="it needs micromamba")
 TOOLS, BUILD = SOURCE / "build/current/tools", SOURCE / "build/current/build"
-PACKAGES = """gcc gxx>=15 cmake>=4 ninja pkg-config zeromq cppzmq msgpack-cxx tsl_robin_map
+PACKAGES = """gcc gxx>=16 cmake>=4.4 ninja pkg-config zeromq cppzmq msgpack-cxx tsl_robin_map
     libsqlite libpq zlib cli11 tomlplusplus nlohmann_json libmicrohttpd gnutls libcurl
     prometheus-cpp gtest gmock benchmark rapidcheck libsodium asio"""
 ENVIRONMENT = environment(PATH=f"{TOOLS}/bin:{os.environ['PATH']}", CC=f"{TOOLS}/bin/gcc",

@@ -20,7 +20,7 @@ def project(folder, method, url):
     blocks = re.findall(r"```cmake\n(.*?)```", page, re.S)
     (snippet,) = (block for block in blocks if method in block)
     (folder / "CMakeLists.txt").write_text(
-        f"cmake_minimum_required(VERSION 3.25)\nproject(app CXX)\n{snippet}")
+        f"cmake_minimum_required(VERSION 4.4)\nproject(app CXX)\n{snippet}")
     example = (SOURCE / "examples/counter/counter.cpp").read_text()
     (folder / "main.cpp").write_text(example.replace(":7400", ":0"))
     if method == "add_subdirectory":
@@ -93,7 +93,7 @@ def test_every_missing_dependency_is_named_at_once(url, tmp_path):
 
 @pytest.mark.full
 @pytest.mark.parametrize("method, compiler",
-                         [("FetchContent", "g++"), ("add_subdirectory", "clang++")])
+                         [("FetchContent", "g++"), ("add_subdirectory", "clang++-22")])
 def test_the_project_builds_and_runs(method, compiler, url, tmp_path):
     drivers = "OFF" if compiler == "g++" else "ON"
     run(*project(tmp_path, method, url), f"-DCMAKE_CXX_COMPILER={compiler}",

@@ -1,6 +1,5 @@
 """From a git URL to the first durable ask, by the commands of installing.md and of each README."""
 
-import importlib
 import os
 import pathlib
 import re
@@ -37,12 +36,6 @@ def block(document, text):
 
 def shell(script, folder, **variables):
     return run("bash", "-ec", script, cwd=folder, env=environment(**variables), timeout=1800)
-
-
-@pytest.fixture(scope="module", autouse=True)
-def recent_node_js():
-    sys.path.append(str(SOURCE / "tests/conformance"))
-    importlib.import_module("node_js").put_on_path()
 
 
 @pytest.fixture(scope="module")
@@ -86,7 +79,15 @@ def check_first_ask(root, commands, programs, finish=""):
 
 @needs_root
 def test_a_clean_debian_with_only_python(root):
-    run_online(root, "apt-get update && apt-get install -y --no-install-recommends python3-venv")
+    # Debian 12 has only Python 3.11, so the root gets this machine's. One that was compiled here
+    # uses these libraries of Debian's.
+    run_online(root, "apt-get update && apt-get install -y --no-install-recommends libssl3 libffi8 "
+                     "libsqlite3-0 libexpat1")
+    prefix = pathlib.Path(sys.base_prefix).resolve()
+    shutil.copytree(prefix, root / prefix.relative_to("/"), symlinks=True, dirs_exist_ok=True)
+    if prefix != pathlib.Path("/usr/local"):
+        (root / "usr/local/bin/python3").symlink_to(prefix / "bin/python3")
+    run_online(root, "ldconfig")
     (root / "srv/my app/first.py").write_text(block(MANUAL, "import Broker"))
     check_first_ask(root, block(MANUAL, "-m venv"), ".venv/bin")
     shutil.copytree(SOURCE / "examples/tickets", root / "srv/my app/tickets")
@@ -99,6 +100,7 @@ def test_a_clean_debian_with_only_python(root):
 @needs_root
 def test_a_clean_debian_with_only_node_js(root):
     # Debian 12 has only Node.js 18, so the root gets this machine's.
+    run_online(root, "apt-get update && apt-get install -y --no-install-recommends libatomic1")
     node = run("node", "-p", "process.execPath").strip()
     shutil.copy(node, root / "usr/bin")
     for library in re.findall(r"=> (\S+/bin/\.\./lib/\S+)", run("ldd", node)):  # conda-forge's
