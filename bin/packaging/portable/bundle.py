@@ -12,7 +12,7 @@ from steps import ROOT, PackagingError, run
 
 PROGRAMS = ("shardbusd", "shardbusctl")
 SUMMARY = "The shardbus broker and its command-line tool"
-# Every manylinux system has these. Its C++ runtime is older than the compiler's, so that is bundled.
+# Every manylinux system has these. Its C++ runtime is too old, so the compiler's is bundled.
 SYSTEM = re.compile(r"ld-linux|lib(c|m|dl|rt|pthread|resolv)\.so")
 RUNTIME = "gcc-runtime"  # in the build folder; see ../CMakeLists.txt
 COMPONENTS = {"libsqlite3.": "SQLITE", "libpq.": "POSTGRESQL", "libshardbus-http.": "HTTP"}
