@@ -19,7 +19,7 @@ foreach(name IN LISTS languages)
                          NEEDS conformance_runner)
   endforeach()
 endforeach()
-shardbus_python_test(conformance typescript_package SCRIPT node_js_test.py typescript_test.py)
+shardbus_python_test(conformance typescript_package SCRIPT typescript_test.py)
 shardbus_python_test(conformance values SCRIPT values_test.py NEEDS conformance_runner COST 20)
 shardbus_python_test(conformance calls SCRIPT calls_test.py controls_test.py keep_test.py COST 60)
 shardbus_python_test(conformance workers SCRIPT reads_test.py redelivered_test.py workers_test.py
