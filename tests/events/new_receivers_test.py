@@ -96,6 +96,42 @@ def test_what_a_receiver_has_had_after_0_is_no_loss(node):
     assert received(node, "third", "oldest") == ["f"]
 
 
+@pytest.mark.parametrize("after", ["now", "oldest"])
+def test_an_older_origin_does_not_hide_what_was_delivered_after_0(node, after):
+    for texts in ("abcd", "efgh"):
+        with receiver(node, "first", after):
+            pass
+        with receiver(node, "second", 0):
+            write(node, "born", *texts)
+    assert received(node, "third", after) == ["h"]
+
+
+def test_a_start_that_is_stored_under_after_0_invents_no_loss(tmp_path):
+    """The older release needs the start, but the newer one decides `after`."""
+    older, newer = (archive("late", "brief", after=after, to="first", on_notice="note")
+                    for after in ("now", 0))
+    with Cluster(*PATIENT, "--store", f"sqlite:{tmp_path}/db") as cluster:
+        (node,) = cluster.start("a")
+        with shardbus.Worker(node.address, [Brief]):
+            with receiver(node, "first"):
+                pass
+            remove(node)
+            with shardbus.Worker(node.address, [newer]):
+                operate(node, "wait", "late", "brief")
+                operate(node, "pause", "late", "brief")
+                write(node, "born", "a", "b")
+                with shardbus.Worker(node.address, [older]):
+                    assert node.ctl_json("subscriptions")["subscriptions"][0]["after"] == "0"
+        node.restart(kill=False)
+        cluster.worker(node, [Brief])
+        write(node, "born", "c", "d")
+        with shardbus.Worker(node.address, [newer]):
+            operate(node, "resume", "late", "brief")
+            operate(node, "wait", "late", "brief")
+            await_row(node, "late", state="running", sources=0)
+        assert received(node, "third") == ["d"]
+
+
 @pytest.mark.parametrize("between", [0, "oldest"])
 @pytest.mark.parametrize("to", ["first", "second"])
 def test_a_return_to_a_former_after_invents_no_loss(tmp_path, between, to):

@@ -198,7 +198,10 @@ void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64
         parts_.context.has_member_before_0_4)
       return Status();
     one->confirmed = true;
-    if (!one->start) one->start = start;
+    if (one->start || !start) return Status();
+    one->start = start;
+    // Its sources have had no origins so far, and those with a mark get one only in a sweep.
+    if (one->spec.after == SubscriptionSpec::After::zero) one->begin_sweep();
     return Status();
   };
   keeper_.store(std::move(edit),

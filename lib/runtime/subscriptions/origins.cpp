@@ -70,13 +70,17 @@ void Origins::inherit(Record& record, const Subscription& subscription) const {
   if (after == SubscriptionSpec::After::zero) return;
   const Origin* const own = find(record, subscription);
   if (own != nullptr && !own->provisional) return;
-  std::optional<std::uint64_t> settled;
+  bool has_predecessor = false;
+  std::uint64_t settled = 0;
   for (const Origin& one : EntityPositions::of(record).origins) {
-    if (&one != own && belongs_to(one, subscription) && one.holds_for(after))
-      settled = std::max(settled.value_or(0), one.settled());
+    if (&one == own || !belongs_to(one, subscription)) continue;
+    has_predecessor |= one.holds_for(after);
+    // What was delivered under another `after` counts too.
+    settled = std::max(settled, one.holds_for(after) ? one.settled() : one.delivered);
   }
-  if (!settled || (own != nullptr && own->holds_for(after) && *settled <= own->revision)) return;
-  set(record, subscription, {.revision = *settled, .after = after, .provisional = true});
+  if (!has_predecessor || (own != nullptr && own->holds_for(after) && settled <= own->revision))
+    return;
+  set(record, subscription, {.revision = settled, .after = after, .provisional = true});
 }
 
 // With `after=0`, a receiver may have no origin. Then those of its predecessors stand in.
