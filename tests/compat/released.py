@@ -49,6 +49,12 @@ def _locked_cache(release):
         yield cache
 
 
+def _adapt_to_current_python(tree):
+    """A thread of 0.1.0 has a private `_context`, and so has `threading.Thread` by now."""
+    link = tree / "bindings/python/shardbus/link.py"
+    link.write_text(link.read_text().replace("self._context", "self._zmq_context"))
+
+
 def source(release=OLDEST):
     """Returns the released source tree."""
     with _locked_cache(release) as cache:
@@ -61,6 +67,8 @@ def source(release=OLDEST):
                             "full git clone; in a shallow one, run `git fetch --unshallow`.")
                 _run("tar", "-xf", archive, "-C", scratch,
                      remedy=f"Cannot unpack release {release}. Check the free space in {cache}.")
+                if release == "0.1.0":
+                    _adapt_to_current_python(pathlib.Path(scratch, "source"))
                 os.rename(f"{scratch}/source", cache / "source")
         return cache / "source"
 

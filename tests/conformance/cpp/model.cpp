@@ -255,7 +255,7 @@ struct First : Interpreter<FirstState<Items>> {
 
   template <class... Shared>
   static shardbus::EntityType declare(const shardbus::TypeOptions& options, Shared... shared) {
-    return shardbus::entity_type<First>("model", options, shared...,
+    return shardbus::entity_type<First>("model", options, std::move(shared)...,
                                         shardbus::on<FirstKeywords>("perform"));
   }
 
@@ -275,7 +275,8 @@ struct Second : Interpreter<SecondState<Items>> {
   template <class... Shared>
   static shardbus::EntityType declare(const shardbus::TypeOptions& options, Shared... shared) {
     using shardbus::on;
-    return shardbus::entity_type<Second>("model", options, shared..., on<SecondKeywords>("perform"),
+    return shardbus::entity_type<Second>("model", options, std::move(shared)...,
+                                         on<SecondKeywords>("perform"),
                                          on<SecondKeywords>("added"));
   }
 

@@ -14,6 +14,7 @@ HERE = pathlib.Path(__file__).parent
 PACKAGE = ROOT / "bindings/java"
 SHORT_LIVED = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmn64m",
                "-XX:CompileThresholdScaling=4")
+ALLOW_UNSAFE = "--sun-misc-unsafe-memory-access=allow"  # as the README advises, for msgpack-core
 
 
 def maven(project, output, *arguments):
@@ -45,7 +46,7 @@ def build():
     path, sources = libraries(), [PACKAGE / "src/main", HERE]
     classes = cached("java", sources, lambda folder: javac(path, folder, *sources))
     flags = ["-XX:+UseSerialGC"] if toolchain.optimise else SHORT_LIVED
-    return ["java", *flags, "-cp", f"{classes}:{path}", "Runner"]
+    return ["java", *flags, ALLOW_UNSAFE, "-cp", f"{classes}:{path}", "Runner"]
 
 
 def lint():

@@ -56,7 +56,9 @@ def import_file(file: Path) -> ModuleType:
         return importlib.import_module(".".join(packages + own))
     name = "_shardbus_application" if file.stem in sys.modules else file.stem
     loader = SourceFileLoader(name, str(file))
-    spec = importlib.util.spec_from_file_location(name, file, loader=loader)
+    # The stubs still ask a loader for `load_module`, which Python 3.15 has removed.
+    spec = importlib.util.spec_from_file_location(
+        name, file, loader=loader)  # type: ignore[arg-type]
     assert spec is not None
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
     loader.exec_module(module)
