@@ -293,6 +293,7 @@ class Demo {
   }
   [[nodiscard]] std::vector<std::string> owner_names() const {
     std::vector<std::string> names;
+    names.reserve(entities_.size());
     for (const Entity& entity : entities_) names.push_back(entity.owner);
     return names;
   }

@@ -43,6 +43,7 @@ class UniqueFunction<R(Args...)> {
   ~UniqueFunction() { reset(); }
 
   explicit operator bool() const noexcept { return operations_ != nullptr; }
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): they are forwarded
   R operator()(Args... args) { return operations_->call(storage_, std::forward<Args>(args)...); }
 
  private:

@@ -82,6 +82,7 @@ std::string nodes_of(const std::vector<CopyPlacement>& copies) {
 TEST(Remedies, FortyClientsAgreeOnDistinctNodes) {
   const Nodes nodes(5);
   std::vector<std::future<std::string>> placed;
+  placed.reserve(40);
   for (std::size_t i = 0; i < 40; ++i) {
     placed.push_back(std::async(std::launch::async, [&nodes, i] {
       const auto key = SplitKey::open(nodes.all[i % 5].entity("cell", "hot"), 5, 30s);

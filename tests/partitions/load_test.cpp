@@ -179,6 +179,7 @@ class UnderLoad : public testing::TestWithParam<Setting> {
 TEST_P(UnderLoad, NoMessageIsLostRepeatedOrReordered) {
   {
     std::vector<std::jthread> senders;
+    senders.reserve(kSenders);
     for (std::uint32_t i = 0; i < kSenders; ++i) senders.emplace_back([this, i] { send(i); });
     try {
       for (std::uint32_t i = 0; begun_ < GetParam().changes; ++i) round(i % 3);

@@ -12,9 +12,10 @@ class Memory : public testing::Test {
  public:
   Pending<Outcomes> write_with(Fate fate) {
     faulty.store = std::make_shared<MemoryStore>(
-        database,
-        MemoryFaults{[=](CallKind) { return fate; },
-                     [this](auto delay, auto step) { steps.emplace(now + delay, step); }});
+        database, MemoryFaults{[=](CallKind) { return fate; },
+                               [this](auto delay, auto step) {
+                                 steps.emplace(now + delay, std::move(step));
+                               }});
     return faulty.start_write(direct.own(0), put("x", revision() + 1, "v"));
   }
   void step() {

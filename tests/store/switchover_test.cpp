@@ -89,6 +89,7 @@ class Switchover {
     if (&other == &member || !gossips_) return;
     member.heard[from] = other.history.mark(other.reaches_blue || other.on_green);
     std::vector<ServerMark> all;
+    all.reserve(member.heard.size());
     for (const auto& [sender, mark] : member.heard) all.push_back(mark);
     for (ServerMark& mark : all) mark.proof = ServerMark::Proof::passed;
     member.history.set_others(std::move(all), member.reaches_blue || member.on_green);

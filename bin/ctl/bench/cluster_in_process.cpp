@@ -45,6 +45,7 @@ class InProcess final : public Cluster {
 
   [[nodiscard]] std::vector<std::shared_ptr<shardbus::Messenger>> ways_in() const override {
     std::vector<std::shared_ptr<shardbus::Messenger>> ways;
+    ways.reserve(nodes_.size());
     for (const shardbus::Node& node : nodes_) ways.push_back(node.messenger());
     return ways;
   }
@@ -54,6 +55,7 @@ class InProcess final : public Cluster {
   }
   [[nodiscard]] std::vector<std::string> addresses() const override {
     std::vector<std::string> addresses;
+    addresses.reserve(nodes_.size());
     for (const shardbus::Node& node : nodes_) addresses.push_back(node.listen_address());
     return addresses;
   }

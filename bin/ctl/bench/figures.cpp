@@ -118,6 +118,7 @@ void add_busy(const std::vector<Round>& alone, const std::vector<Round>& busy, J
     json[std::string("busy_") + name] = figures[name];
   const auto ratio = [&](const std::string& name, double Figures::*figure) {
     std::vector<double> ratios;
+    ratios.reserve(busy.size());
     for (std::size_t i = 0; i < busy.size(); ++i)
       ratios.push_back(figures_of(busy[i].ours).*figure / figures_of(alone[i].ours).*figure);
     add_ratio(name, ratios, json);

@@ -92,6 +92,7 @@ Json directory_json(const shardbus::store::Directory& directory) {
     all["confined"].push_back({{"type", type}, {"tags", tags}});
   for (const auto& [type, move] : directory.moves) {
     std::vector<std::uint32_t> roots;
+    roots.reserve(move.from.size());
     for (const auto& [root, from] : move.from) roots.push_back(root);
     all["moves"].push_back({{"type", type},
                             {"to", directory.databases[move.to].name},

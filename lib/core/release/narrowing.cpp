@@ -132,7 +132,7 @@ class Narrower {
       HiddenFields inner;
       walk_inner(entry.name, entry.value, mine->shape, yours->shape,
                  hidden == nullptr ? nullptr : &inner, kept);
-      if (!inner.empty()) hidden->inner.emplace_back(entry.name, std::move(inner));
+      if (!inner.empty()) hidden->inner.emplace_back(std::move(inner)).name = entry.name;
     }
     write_head_like(value, size, out);
     out.append(kept);
@@ -178,9 +178,9 @@ HiddenFields shown_before(std::string_view view, std::string_view former,
     const auto now = std::ranges::find(entries, old.name, &Entry::name);
     if (now == entries.end()) {
       if (std::ranges::any_of(hidden.own, is_named)) shown.own.emplace_back(old.name, old.value);
-    } else if (auto inner = std::ranges::find_if(hidden.inner, is_named);
+    } else if (auto inner = std::ranges::find(hidden.inner, old.name, &HiddenFields::name);
                inner != hidden.inner.end()) {
-      shown.inner.emplace_back(old.name, shown_before(now->value, old.value, inner->second));
+      shown.inner.emplace_back(shown_before(now->value, old.value, *inner)).name = old.name;
     }
   }
   return shown;
@@ -234,8 +234,8 @@ std::string restore(std::string_view state, const HiddenFields& hidden) {
     }
     return fields[at].second;
   };
-  for (const auto& [name, inner] : hidden.inner) {
-    std::string& value = value_of(name);
+  for (const HiddenFields& inner : hidden.inner) {
+    std::string& value = value_of(inner.name);
     value = restore(value.empty() ? "\x80" : std::string_view(value), inner);
   }
   for (const auto& [name, kept] : hidden.own) value_of(name) = kept;

@@ -13,7 +13,8 @@ struct HiddenFields {
 
   std::vector<std::pair<std::string, std::string>> own{};  // names and packed values
   std::string signed_key{};  // of the first of those, if it began its map in the widest form
-  std::vector<std::pair<std::string, HiddenFields>> inner{};
+  std::vector<HiddenFields> inner{};
+  std::string name{};  // of its field, if it is one of those
 };
 
 // What happens to a field that only the other release declares, unless it has its default value.

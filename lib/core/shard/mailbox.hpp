@@ -78,7 +78,7 @@ class Mailbox {
     return std::unique_ptr<T>(&message);
   }
   template <class Wanted>
-  [[nodiscard]] Mailbox take_if(Wanted wanted) {
+  [[nodiscard]] Mailbox take_if(const Wanted& wanted) {
     Mailbox taken;
     for (std::uint32_t left = size_; left > 0; --left) {
       Mailbox& into = wanted(*front()) ? taken : *this;

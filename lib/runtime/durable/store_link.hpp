@@ -30,6 +30,7 @@ class StoreLink {
   template <class Handle>
   auto then(std::uint32_t database, Handle handle) {
     return completions_->into_pass(
+        // NOLINTNEXTLINE(performance-unnecessary-value-param): some handlers keep it
         [this, database, handle = std::move(handle)](auto result) mutable {
           result ? on_success(database) : on_failure(database, result.error());
           handle(std::move(result));
@@ -40,6 +41,7 @@ class StoreLink {
   template <class Handle>
   auto after_commit(std::uint32_t database, Handle handle) {
     return completions_->into_pass(
+        // NOLINTNEXTLINE(performance-unnecessary-value-param): some handlers keep it
         [this, database, handle = std::move(handle)](auto result) mutable {
           const bool works = result || result.error().cause() == kCauseRowRefused;
           works ? on_success(database) : on_failure(database, result.error());

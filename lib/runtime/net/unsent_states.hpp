@@ -13,7 +13,7 @@ namespace shardbus::runtime {
 
 // Takes the states for which `wanted` holds out of a frame, and leaves the rest in order.
 template <class Wanted>
-std::vector<wire::Restore> take_unsent_states(std::string& frame, Wanted wanted) {
+std::vector<wire::Restore> take_unsent_states(std::string& frame, const Wanted& wanted) {
   std::vector<wire::Restore> taken;
   std::string kept;
   std::string_view rest = frame;

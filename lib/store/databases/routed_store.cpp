@@ -203,6 +203,7 @@ class RoutedStore final : public Store,
   void find_due(DueQuery query, Done<std::vector<std::string>> done) override {
     using Ids = std::vector<std::string>;
     std::vector<EntityKey> roots;
+    roots.reserve(query.shards.size());
     for (const std::uint32_t shard : query.shards) roots.push_back({query.type, {}, shard});
     const auto send = [routing = routing_, query](const HomeList& homes, Done<Ids> then) {
       const auto ask = [=](std::uint32_t database, Done<Ids> part) {
