@@ -61,8 +61,9 @@ class Managed(Postgres):
 
     def start(self):
         """Does not wait, because Raft needs both members."""
+        python = os.path.realpath(sys.executable)  # its links may lead through the home folder
         self._patroni = Process(
-            sys.executable, "-m", "patroni", "patroni.yml", name=self.name, folder=self._pair.logs,
+            python, "-m", "patroni", "patroni.yml", name=self.name, folder=self._pair.logs,
             env={"PATH": os.defpath, "HOME": str(self.folder), "LC_ALL": "C.UTF-8",
                  "PYTHONPATH": f"{self.folder}/packages"},
             cwd=self.folder, preexec_fn=die_with_parent, **self.account)
