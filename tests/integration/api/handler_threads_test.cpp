@@ -2,10 +2,10 @@
 #include <gtest/gtest.h>
 
 #include <future>
-#include <latch>
 #include <shardbus/shardbus.hpp>
 
 #include "base/hash.hpp"
+#include "support/latch.hpp"
 
 namespace handler_threads_test {
 
@@ -35,7 +35,7 @@ class HandlerThreads : public testing::Test {
     }
     return node_->entity("runner", std::to_string(ids_));
   }
-  void ask(std::uint32_t shard, int number, std::latch& done) {
+  void ask(std::uint32_t shard, int number, shardbus::test::Latch& done) {
     in_shard(shard).ask<int>("run", number, 60s, [&done](const shardbus::Result<int>& reply) {
       EXPECT_TRUE(reply);
       done.count_down();
@@ -55,14 +55,14 @@ TEST_F(HandlerThreads, AllWorkOnEveryFourthShard) {
     EXPECT_EQ(together.wait_for(10s), std::future_status::ready);
   };
   start(4);
-  std::latch done(4);
+  shardbus::test::Latch done(4);
   for (std::uint32_t shard = 0; shard < kShards; shard += 4) ask(shard, 0, done);
   done.wait();
   node_.reset();
 }
 
 TEST_F(HandlerThreads, ASlowHandlerDelaysOnlyItsOwnShard) {
-  std::latch began(1), release(1), done(2);
+  shardbus::test::Latch began(1), release(1), done(2);
   std::atomic<bool> neighbour_ran = false;
   job = [&](int number) {
     if (number == 2) neighbour_ran = true;

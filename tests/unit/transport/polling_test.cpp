@@ -2,11 +2,11 @@
 #include <gtest/gtest.h>
 
 #include <future>
-#include <latch>
 #include <mutex>
 #include <thread>
 #include <vector>
 
+#include "support/latch.hpp"
 #include "transport/reactor.hpp"
 
 namespace shardbus::transport::polling_test {
@@ -46,9 +46,9 @@ class Signals final : public PassHooks {
   std::vector<std::thread::id> read_on;
   Waiting* ends_with_pass = nullptr;
   std::thread::id watched;
-  int looks = 0;                  // of that thread
-  int sleeps = 0;                 // that nothing ended
-  std::latch* unasked = nullptr;  // counts input that nobody waited for
+  int looks = 0;                   // of that thread
+  int sleeps = 0;                  // that nothing ended
+  test::Latch* unasked = nullptr;  // counts input that nobody waited for
 };
 
 class PollingTest : public testing::Test {
@@ -95,7 +95,7 @@ TEST_F(PollingTest, InputAfterThatIsReadWithoutAnybodyWaiting) {
     auto waits = wait_for_signal();
     hooks_.input.signal();
     waits.wait();
-    std::latch unasked(1);
+    test::Latch unasked(1);
     reactor_.run_exclusively([&] { hooks_.unasked = &unasked; });
     hooks_.input.signal();
     unasked.wait();
@@ -132,7 +132,7 @@ TEST_F(PollingTest, AnEndThatAnotherThreadBringsWakesThePoller) {
 
 TEST_F(PollingTest, WorkForThePollerReachesTheThreadThatTookItsPlace) {
   auto waits = wait_for_signal();
-  std::latch ran(8);
+  test::Latch ran(8);
   std::vector<std::thread> others;
   for (int i = 0; i < 8; ++i) {
     others.emplace_back([&] { reactor_.run([&] { ran.count_down(); }); });

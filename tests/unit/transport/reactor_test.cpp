@@ -4,8 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <latch>
 #include <thread>
+
+#include "support/latch.hpp"
 
 namespace shardbus::transport {
 namespace {
@@ -37,8 +38,8 @@ class ReactorTest : public testing::Test {
   // Runs `work` while another thread is in a pass.
   template <class Work>
   void while_busy(Work work) {
-    std::latch busy(1);
-    std::latch done(1);
+    test::Latch busy(1);
+    test::Latch done(1);
     std::thread other([&] {
       reactor_.run_and_wait([&] {
         busy.count_down();

@@ -2,14 +2,14 @@
 
 #include <gtest/gtest.h>
 
-#include <latch>
+#include "support/latch.hpp"
 
 namespace shardbus::runtime::handler_threads_test {
 
 using core::WorkClass;
 
 TEST(HandlerThreadsTest, AnAskGoesBeforeABacklogInItsOwnShard) {
-  std::latch began(1), release(1), done(202);
+  test::Latch began(1), release(1), done(202);
   std::string order;
   HandlerThreads pool(
       1, [] { return true; }, [&](auto) { done.count_down(); });
@@ -29,7 +29,7 @@ TEST(HandlerThreadsTest, AnAskGoesBeforeABacklogInItsOwnShard) {
 
 TEST(HandlerThreadsTest, JobsOfOneShardNeverOverlapAlthoughTheyWaitForEachOther) {
   std::array<std::atomic<int>, 5> inside{};
-  std::latch done(2000);
+  test::Latch done(2000);
   HandlerThreads pool(
       3, [] { return true; }, [&](auto) { done.count_down(); });
   const auto work = [&](std::uint32_t shard) {
@@ -39,7 +39,7 @@ TEST(HandlerThreadsTest, JobsOfOneShardNeverOverlapAlthoughTheyWaitForEachOther)
   };
   for (std::uint32_t i = 0; i < 1000; ++i) {
     const auto caller = [&, own = i % 5, other = i % 3] {
-      const auto answered = std::make_shared<std::latch>(1);
+      const auto answered = std::make_shared<test::Latch>(1);
       const auto callee = [&work, other, answered] {
         work(other);
         answered->count_down();
