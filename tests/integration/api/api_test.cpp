@@ -161,12 +161,13 @@ TEST(OneNode, PortsAnswerLaterAndElsewhere) {
 struct Task {
   // NOLINTNEXTLINE(readability-identifier-naming): the language looks for this name
   struct promise_type {
-    Task get_return_object() { return {}; }
-    std::suspend_never initial_suspend() noexcept { return {}; }
+    Task get_return_object() { return {std::coroutine_handle<promise_type>::from_promise(*this)}; }
+    std::suspend_always initial_suspend() noexcept { return {}; }
     std::suspend_never final_suspend() noexcept { return {}; }
     void return_void() {}
     void unhandled_exception() { std::terminate(); }
   };
+  std::coroutine_handle<> start;
 };
 
 Task add_twice(shardbus::EntityRef cart, std::promise<std::uint64_t>& sum) {
@@ -178,7 +179,7 @@ Task add_twice(shardbus::EntityRef cart, std::promise<std::uint64_t>& sum) {
 TEST(OneNode, Coroutines) {
   auto nodes = cluster(1);
   std::promise<std::uint64_t> sum;
-  add_twice(nodes[0].entity("counter", "co"), sum);
+  add_twice(nodes[0].entity("counter", "co"), sum).start();
   EXPECT_EQ(sum.get_future().get(), 3U);
 }
 
