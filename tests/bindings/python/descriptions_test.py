@@ -108,6 +108,7 @@ def test_a_worker_sends_the_description_of_a_wallet():
     (Stage, ["enum", "open", "paid"]), (enum.Flag("Rights", "READ WRITE"), "int"),
     (Literal["b", "a", None], ["optional", ["enum", "a", "b"]]), (Literal[True], "any"),
     (shardbus.Map[str, datetime], ["map", "str", "time"]), (frozenset[bytes], ["set", "bytes"]),
+    (frozendict[str, Decimal], ["map", "str", "decimal"]),
     (tuple[int, ...], ["list", "int"]), (Point, ["tuple", "int", "float"]),
     (dict, ["map", "any", "any"]), (Union[int, object], "any"), ("Missing", "any"),
     (Tree, ["record", "Tree", [["children", ["list", ["ref", "Tree"]], True, []]]]),
@@ -134,6 +135,16 @@ def test_only_a_constant_is_given_as_a_default():
 
     assert {name: default for name, _, _, *default in item_shape(Item)[2] if default} == {
         "name": ["new"], "limit": [180], "price": ["1.50"], "stage": ["paid"], "tags": [[]]}
+
+
+def test_a_frozendict_is_given_as_a_default():
+    @dataclass
+    class Item:
+        rates: frozendict[str, int] = frozendict(tea=2)
+        tags: frozendict[str, str] = field(default_factory=frozendict)
+        drawn: frozendict[str, float] = frozendict(at=time.time())
+
+    assert [default for _, _, _, *default in item_shape(Item)[2]] == [[{"tea": 2}], [{}], []]
 
 
 def test_a_field_that_a_new_entity_supplies_is_optional():

@@ -92,6 +92,7 @@ def test_a_map_keeps_the_event_class_that_it_was_applied_as():
     (Line, Twin(1), "does not take a Twin"), (Line, None, "does not take a NoneType"),
     (Line, record("Line", qty=int)(1), "does not take a Line"),
     (Doubling, Doubling(1), "event.amount is 2, but would come back as 4"),
+    (None, frozendict(price=Decimal(1)), r"event\['price'\] has the type Decimal"),
     (None, {"price": Decimal(1)}, r"event\['price'\] has the type Decimal")])
 def test_an_event_that_apply_would_not_get_is_refused(hint, event, text):
     with pytest.raises(Refused, match=text):
@@ -178,6 +179,12 @@ def test_a_load_that_rebuilds_too_little_is_noticed(caplog):
     (typing.DefaultDict[str, list[int]], defaultdict(list, a=[1])),  # noqa: UP006
     (Counter[str], Counter("aab")), (OrderedDict[str, int], OrderedDict(b=1, a=2)),
     (Box[Decimal], Box([Decimal("1.50")])), (list[Union[Line, Twin]], [Twin(1), Line(1)]),
+    (frozendict[str, list[Decimal]], frozendict(b=[Decimal("1.50")], a=[])),
+    (frozendict, frozendict(a=[1])), (Optional[frozendict[int, int]], frozendict({1: 2})),
+    (frozendict[str, Union[Line, Twin]], frozendict(a=Twin(1), b=Line(1))),
+    (list[Union[Line, frozendict[str, int]]], [Line(1), frozendict(a=1)]),
+    (set[frozendict[str, tuple[Stage]]], {frozendict(a=(Stage.PAID,))}),
+    (dict[frozendict[str, int], Union[Line, Twin]], {frozendict(a=1): Twin(1)}),
     (tuple[datetime, UUID, deque[Stage]], (NOON, UUID(int=1), deque([Stage.PAID])))])
 def test_a_declared_type_comes_back_in_a_state_an_event_and_a_move(hint, value):
     state = record(it=hint)(value)
@@ -185,6 +192,44 @@ def test_a_declared_type_comes_back_in_a_state_an_event_and_a_move(hint, value):
     for entity in (recovered(cls, state=state), moved(cls, state=state),
                    replayed(cls, emitted(cls, state))):
         assert repr(entity.state) == repr(state)
+
+
+@pytest.mark.parametrize("hint, value, text", [
+    (frozendict[str, int], {"a": 1}, "type dict, but would come back as frozendict"),
+    (dict[str, int], frozendict(a=1), "type frozendict, but would come back as dict"),
+    (frozendict[str, int], frozendict(a="1"), r"state\['a'\] is '1'"),
+    (frozendict[str, int], frozendict(a=Level.LOW), r"state\['a'\] has the type Level"),
+    (frozendict, frozendict(a=[1j]), r"state\['a'\]\[0\]: .*'complex'")])
+def test_a_frozendict_that_would_not_come_back_is_refused(hint, value, text):
+    with pytest.raises(Refused, match=text):
+        saved(declaring(hint), state=value)
+
+
+def test_a_frozendict_without_an_annotation_must_be_rebuilt_by_load():
+    class Rebuilding(assigning()):
+        def load(self, state):
+            self.state = frozendict(state)
+
+    for route in (recovered, moved):
+        assert repr(route(Rebuilding, state=frozendict(a=1)).state) == "frozendict({'a': 1})"
+        with pytest.raises(Refused, match="state has the type frozendict"):
+            route(assigning(), state=frozendict(a=1))
+        with pytest.raises(Refused, match=r"state\['a'\] has the type Decimal"):
+            route(Rebuilding, state=frozendict(a=Decimal(1)))
+
+
+def test_a_load_that_is_tried_can_read_a_frozendict_of_the_entity(caplog):
+    class Choosing(assigning()):
+        def load(self, state):
+            self.state = self.makers.get("tags")(state)
+
+    with logging_once(caplog, "self.state has the type set, but would come back as list"):
+        saved(Choosing, state={1}, makers=frozendict(tags=list))
+
+
+def test_a_frozendict_beside_records_with_its_keys_comes_back():
+    cls, state = declaring(list[Union[Line, Twin, frozendict[str, int]]]), [frozendict(qty=1)]
+    assert repr(recovered(cls, state=state).state) == repr(state)
 
 
 def test_a_record_without_a_name_is_the_first_member_unless_the_type_is_strict(caplog):

@@ -169,6 +169,8 @@ class Slotted:
     (Slotted, "Slotted([])", ".notes", ".append(1)"), (bytearray, "bytearray()", "", ".append(1)"),
     (tuple[set[int]], "(set(),)", "[0]", ".add(1)"), (deque[int], "deque([1, 2])", "", ".rotate()"),
     (OrderedDict[str, int], "OrderedDict(a=1, b=1)", "", ".move_to_end('a')"),
+    (frozendict[str, list[int]], "frozendict(a=[])", "['a']", ".append(1)"),
+    (frozendict[str, list[int]], "frozendict(a=[])", "", "['a'].append(1)"),
     (Map[str, list], "Map(a=[1])", "['a']", "[0] = True")])
 def test_a_kept_part_of_any_kind_is_followed(hint, value, part, change):
     host = Patched(Map[int, hint])
@@ -232,6 +234,7 @@ def test_a_constructor_judges_all_entries():
 @pytest.mark.parametrize("hint, keys, value", [
     (Map[Decimal, Union[Seat, Blocked]], [Decimal("1.0"), Decimal("1.00")], Blocked()),
     (Map[Blocked, Map[str, int]], [Blocked("a"), Blocked("b")], Map(a=1)),
+    (Map[frozendict[str, int], int], [frozendict(a=1), frozendict(a=2)], 1),
     (Map[float, int], [float("nan"), float("nan"), 1.5], 1),
     (Map, [1, 2], msgpack.ExtType(80, b"\x90"))])
 def test_the_state_itself_is_a_map(hint, keys, value):

@@ -12,8 +12,10 @@ import pytest
 import shardbus
 from fake_broker import FakeBroker
 from msgpack import Timestamp
+from shardbus.payload_json import to_json, to_msgpack
 from shardbus.testing import Cluster
-from shardbus.values.convert import reply_converter
+from shardbus.values.convert import reply_converter, view_converter
+from shardbus.values.packing import pack, unpack
 from stored_entity import record, recovered
 
 Size = enum.Enum("Size", {"SMALL": "s"})
@@ -65,6 +67,25 @@ def test_what_a_handler_gets_by_default(hint, payload, argument):
         assert repr(seen) == repr([argument])
 
 
+@pytest.mark.parametrize("hint, value, text", [
+    (frozendict[str, Decimal], frozendict(a=Decimal("1.50")), '{"a": "1.50"}'),
+    (set[frozendict[str, int]], {frozendict(a=1)}, '[{"a": 1}]'),
+    (dict[frozendict[str, int], int], {frozendict(a=1): 2}, '{"$map": [[{"a": 1}, 2]]}'),
+    (sale := record(paid=frozendict[str, Union[Cash, Gift]]), sale(frozendict(a=Gift(1))),
+     '{"paid": {"a": {"$type": "Gift", "n": 1}}}')])
+def test_a_frozendict_is_a_payload_and_a_reply_and_has_the_json_of_a_map(hint, value, text):
+    assert to_json(pack(value)) == text
+    with taking(hint, validate=True) as (ask, seen):
+        assert repr(ask(value, reply_type=hint)) == repr(value)
+        ask(unpack(to_msgpack(text)))
+    assert repr(seen) == repr([value] * 2)
+
+
+def test_a_frozendict_in_a_view_gets_its_integer_keys_back():
+    view = view_converter(frozendict[int, Size], False)({"1": "s"}, "view")
+    assert repr(view) == repr(frozendict({1: Size.SMALL}))
+
+
 def test_a_validated_parameter_takes_seconds_or_a_duration():
     values = [90, 3000, timedelta(seconds=90), timedelta(milliseconds=5)]
     with taking(list[Union[timedelta, float]], validate=True) as (ask, seen):
@@ -92,6 +113,7 @@ def test_a_variant_is_named_unless_0_2_sent_it_correctly_without():
     (str, "", {"it": None}, "it is None"), (Optional[int], 1, 1.5, "it is 1.5"),
     (dict, {"it": 1}, [], "send a map"), (dict[str, int], {}, {"a": "1"}, r"it\['a'\]"),
     (set[Size], {Size.SMALL}, ["xl"], r"it\[0\]"), (Cash, Cash(1), Cash("1"), "it.n is '1'"),
+    (frozendict[str, int], frozendict(a=1), 5, "send a map"),
     (Decimal, Decimal(1), "one", "send a decimal")])
 def test_validation_names_the_parameter(hint, good, bad, text):
     with taking(hint, validate=True) as (ask, seen):

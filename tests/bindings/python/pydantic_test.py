@@ -18,6 +18,7 @@ from shardbus.client import defined_types
 from shardbus.testing import Cluster
 from shardbus.values.convert import converter
 from shardbus.values.readers import Rules
+from shardbus.values.unset import pack_with_unset
 from stored_entity import (
     Refused,
     assigning,
@@ -174,6 +175,15 @@ def test_an_unset_field_arrives_unset_from_a_caller_without_the_class():
         assert seen[6:] == many
         with pytest.raises(shardbus.InvalidArgument, match="import the type's class"):
             cluster.entity("many", "a").ask("update", [Patch(**sent), Patch(name="Ann")] * 500)
+
+
+def test_a_frozendict_in_a_model_comes_back_and_may_be_unset():
+    class Prices(BaseModel):
+        rates: frozendict[str, Decimal] = Field(default_factory=frozendict)
+
+    state = Prices(rates={"tea": "1.50"})
+    assert repr(recovered(declaring(Prices), state=state).state) == repr(state)
+    assert pack_with_unset(Prices())[1] == {"rates": True}
 
 
 def test_an_unset_field_is_sent_if_the_receiver_could_not_make_its_value():

@@ -12,7 +12,7 @@ import pytest
 import shardbus
 from fake_broker import FakeBroker
 from msgpack import packb, unpackb
-from stored_entity import NEW, Refused, changes, hosted, loaded, logging_once, moved
+from stored_entity import NEW, Refused, changes, declaring, hosted, loaded, logging_once, moved
 
 SAMPLE = 16  # the first calls of each method
 SHARED = []
@@ -105,6 +105,65 @@ def test_entities_do_not_share_their_initial_state(cls):
         state = changes(cls, lambda entity, item=item: entity.apply(item)).state
         assert loaded(cls, state).state.items == [item]
     assert SHARED == []
+
+
+@dataclass
+class Shelves:
+    rows: frozendict[str, list[int]] = frozendict(top=[])
+
+
+class Shelved:
+    state: Shelves
+
+
+def test_entities_do_not_share_a_list_in_a_default_frozendict():
+    for _ in range(2):
+        state = changes(Shelved, lambda entity: entity.state.rows["top"].append(1)).state
+        assert unpackb(state) == {"rows": {"top": [1]}}
+    assert Shelves().rows == {"top": []}
+
+
+def test_a_constructor_may_turn_a_frozendict_into_a_subclass():
+    class Rows(frozendict):
+        pass
+
+    default = Rows(top=[])
+
+    class Converted(Shelves):
+        def __post_init__(self):
+            self.rows = Rows(self.rows)
+
+    class Keeping:
+        state: dataclass(Converted)
+
+        def __init__(self, ctx):
+            self.state.rows = default
+            self.kept = self.state
+
+    entity = loaded(Keeping, packb({"rows": {"top": [1]}}))
+    assert type(entity.kept.rows) is Rows and entity.kept.rows == {"top": [1]}
+    assert default == {"top": []} and not vars(default)
+
+
+def test_a_reference_into_a_frozendict_stays_part_of_the_state():
+    class Keeping(Shelved):
+        def __init__(self, ctx):
+            self.top = self.state.rows["top"]
+
+    entity = loaded(Keeping, packb({"rows": {"top": [1], "low": []}}))
+    entity.top.append(2)
+    assert repr(entity.state) == repr(Shelves(frozendict(top=[1, 2], low=[])))
+
+
+@pytest.mark.parametrize("hint", [dict, shardbus.Map])
+def test_a_change_inside_a_frozendict_before_a_rejection_is_found(hint):
+    with hosted(declaring(hint[str, Shelves])) as host:
+        host.start([1, 1, 1, packb({"a": {"rows": {"top": []}}}), []])
+        host.run(lambda entity: entity.state["a"].rows["top"].append(1))
+        host.run(reject)
+        assert type(host.entity().state["a"].rows) is frozendict
+        with pytest.raises(Refused):
+            host.run(lambda entity: (entity.state["a"].rows["top"].append(2), reject(entity)))
 
 
 @pytest.mark.parametrize("snapshot_every", [0, 100])

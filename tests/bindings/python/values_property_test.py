@@ -82,13 +82,13 @@ def draw(chance, leaves, depth, hashable=False):
     if depth == 0:
         hint, values = chance.choice(SUPPORTED if hashable else leaves)
         return hint, lambda: chance.choice(values)
-    shape = chance.choice([tuple, frozenset, "named", "record", "variant", "optional"] + (
-        [] if hashable else [list, set, deque, dict, OrderedDict, "typed"]))
+    shape = chance.choice([tuple, frozenset, frozendict, "named", "record", "variant", "optional"]
+                          + ([] if hashable else [list, set, deque, dict, OrderedDict, "typed"]))
     hint, make = draw(chance, leaves, depth - 1, hashable or shape in (set, frozenset))
     count = range(chance.randint(0, 3))
     if shape in (list, set, frozenset, deque):
         return shape[hint], lambda: shape(make() for _ in count)
-    if shape in (dict, OrderedDict, tuple):
+    if shape in (dict, OrderedDict, frozendict, tuple):
         key, make_key = draw(chance, leaves, chance.randrange(depth), True)
         return shape[key, hint], lambda: (
             (make_key(), make()) if shape is tuple else shape((make_key(), make()) for _ in count))
@@ -108,7 +108,7 @@ def portrait(value):
     """Shows all content and types, without the package's own comparison."""
     if dataclasses.is_dataclass(value):
         content = portrait(vars(value))
-    elif isinstance(value, dict):
+    elif isinstance(value, (dict, frozendict)):
         content = portrait(list(value.items())), getattr(value, "default_factory", None)
     elif isinstance(value, (list, tuple, deque)):
         content = list(map(portrait, value)), getattr(value, "maxlen", None)

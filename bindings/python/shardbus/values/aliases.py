@@ -11,7 +11,7 @@ import inspect
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from .compare import attributes_of
+from .compare import MAPPINGS, attributes_of
 from .map import Map
 from .records import record_of
 from .sharing import has_second_holder, is_mutable, mutable_parts, owned_by
@@ -24,7 +24,7 @@ _NOT_HANDLERS = ("__init__", "load", "__annotate_func__", "__annotate__")
 def _children(value: Any) -> dict[Any, Any]:
     if isinstance(value, (list, tuple, collections.deque)):
         return dict(enumerate(value))
-    return dict(value) if isinstance(value, dict) else attributes_of(value)
+    return dict(value) if isinstance(value, MAPPINGS) else attributes_of(value)
 
 
 def _put(owner: Any, key: Any, value: object) -> None:
@@ -53,8 +53,8 @@ def unshare(entity: object, names: Sequence[str], own: Collection[int] = ()) -> 
     while foreign and waiting:
         owner, children = waiting.pop()
         for key, item in children.items():
-            if not foreign.isdisjoint(
-                    mutable_parts(item) if type(item) is tuple else [id(item)]):
+            is_fixed = type(item) is tuple or isinstance(item, frozendict)
+            if not foreign.isdisjoint(mutable_parts(item) if is_fixed else [id(item)]):
                 with contextlib.suppress(TypeError):  # it holds a resource, so it is never stored
                     _put(owner, key, copy.deepcopy(item, copies))
             elif id(item) in owned and id(item) not in seen:
@@ -75,6 +75,8 @@ def refill(old: Any, new: Any, reusable: set[int], moved: dict[int, Any]) -> Any
             after[key] = refill(before[key], after[key], reusable, moved)
     if isinstance(old, tuple):
         return tuple.__new__(cls, after.values())
+    if isinstance(old, frozendict):
+        return frozendict.__new__(cls, after)
     if record_of(cls):
         getattr(old, "__dict__", {}).clear()
         for name, item in after.items():

@@ -22,7 +22,9 @@ from .records import Record, record_of
 from .scalars import scalar_of, zone_of
 
 ATOMS = frozenset({type(None), bool, int, float, str, bytes})
+MAPPINGS = (dict, frozendict)
 SEQUENCES = (list, tuple, collections.deque)
+_CONTAINERS = (dict, *SEQUENCES, set, frozenset, frozendict)
 _PLAIN = ATOMS | {list, dict}
 _ABSENT = object()
 _MANY_ROWS = 32
@@ -85,7 +87,7 @@ def parts_of(value: Any) -> Iterable[tuple[str, Any, Any]]:
     """Returns the format of the step, the key and the value of each part."""
     if record := record_of(value.__class__):
         return ((".{}", name, getattr(value, name, None)) for name in record.fields)
-    if isinstance(value, dict):
+    if isinstance(value, MAPPINGS):
         return (("[{!r}]", pair[0], part) for pair in value.items() for part in pair)
     if isinstance(value, (*SEQUENCES, set, frozenset)):
         return (("[{}]", index, item) for index, item in enumerate(value))
@@ -166,7 +168,7 @@ class _Comparison:
                 old, (enum.Enum, bytearray, msgpack.Timestamp)):
             if not _same_scalar(old, new):
                 self._add(Loss.CONTENT, path, old, new)
-        elif isinstance(old, (dict, *SEQUENCES, set, frozenset)):
+        elif isinstance(old, _CONTAINERS):
             if cls in (collections.defaultdict, collections.deque) and (
                     setting_of(old) != setting_of(new)):
                 self._add(Loss.SETTING, path, old, new)
@@ -221,7 +223,7 @@ class _Comparison:
     def _container(self, old: Any, new: Any, path: Path) -> None:
         if len(old) != len(new):
             self._add(Loss.CONTENT, path, old, new)
-        if isinstance(old, dict):
+        if isinstance(old, MAPPINGS):
             if not _same_atoms(old, new):
                 if old.keys() == new.keys():  # a constructor may have sorted them
                     keys = {key: key for key in new}
@@ -252,13 +254,13 @@ class _Comparison:
             fields = record.values(old).items()
             self._items(".{}", ((key, one, new[key]) for key, one in fields if key in new), path)
             self._hidden(record.hidden(old), {}, path)
-        elif isinstance(old, dict) and record_of(new.__class__):
+        elif isinstance(old, MAPPINGS) and record_of(new.__class__):
             for key, one in old.items():
                 self.found += [found._replace(path=(path, "[{!r}]", key))
                                for found in differences(one, getattr(new, str(key), one))
                                if found.loss is Loss.TYPE]
         elif any(isinstance(old, kind) and isinstance(new, kind)
-                 for kind in (dict, (*SEQUENCES, set, frozenset))):
+                 for kind in (MAPPINGS, (*SEQUENCES, set, frozenset))):
             self._container(old, new, path)
         else:
             self._shared_attributes(old, new, path)

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from typing import Any
 
 _PURE = frozenset({"Decimal", "UUID", "date", "datetime", "time", "timedelta", "bytes", "dict",
-                   "float", "frozenset", "int", "list", "set", "str", "tuple"})
+                   "float", "frozendict", "frozenset", "int", "list", "set", "str", "tuple"})
 _FIELDS = ("field", "Field")
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _COMPOSED = (ast.Tuple, ast.List, ast.Set, ast.Dict, ast.UnaryOp, ast.BinOp)

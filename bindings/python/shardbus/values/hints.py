@@ -19,8 +19,8 @@ Names = Mapping[str, Any]  # what string annotations may refer to
 # By annotation, the class that is built for it.
 MAPS: dict[Any, type] = {
     **dict.fromkeys((abc.Mapping, abc.MutableMapping), dict),
-    **{cls: cls for cls in (dict, Map, collections.OrderedDict, collections.Counter,
-                            collections.defaultdict)}}
+    **{cls: cls for cls in (dict, frozendict, Map, collections.OrderedDict,
+                            collections.Counter, collections.defaultdict)}}
 COLLECTIONS: dict[Any, type] = {
     **dict.fromkeys((abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable), list),
     **dict.fromkeys((abc.Set, abc.MutableSet), set),

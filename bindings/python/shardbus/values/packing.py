@@ -17,7 +17,7 @@ from .records import CLASS_KEY, Record, record_of
 from .scalars import scalar_of
 
 _REUSED_BYTES = 64 << 10
-_NATIVE = (type(None), int, float, str, bytes, list, tuple, dict)
+_NATIVE = (type(None), int, float, str, bytes, list, tuple, dict, frozendict)
 
 Form = Callable[[Any], Any]
 

@@ -283,7 +283,7 @@ class UnionReader:
                 continue
             if not isinstance(part, RecordReader) or part.record.fields.keys() <= value.keys():
                 complete.append(fits[-1])
-        fits = [fit for fit in fits if isinstance(fit, dict)][:1] or complete or fits
+        fits = [fit for fit in fits if isinstance(fit, (dict, frozendict))][:1] or complete or fits
         if len(fits) > 1:
             raise Mismatch(f" fits {' and '.join(type(fit).__qualname__ for fit in fits)}; it "
                            f"needs a distinct name under {CLASS_KEY!r}, see shardbus.variant")

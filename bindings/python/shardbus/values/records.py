@@ -124,7 +124,7 @@ class _Model(Record):
             return not is_tag and type(item) is type(field.default) and bool(item == field.default)
         if field.default_factory is type(item) and (record := record_of(item.__class__)):
             return not record.given_values(item)
-        return field.default_factory in (list, tuple, dict, set, frozenset) and not item
+        return field.default_factory in (list, tuple, dict, frozendict, set, frozenset) and not item
 
     def hidden(self, value: Any) -> dict[str, Any]:
         return {**super().hidden(value), **(value.__pydantic_private__ or {})}

@@ -33,7 +33,7 @@ _PLAIN = {type(None): NIL, bool: "bool", int: "int", float: "float", str: "str",
 _SCALARS = {SCALARS[cls]: shape for cls, shape in (
     (datetime, "time"), (date, "date"), (timedelta, "duration"), (Decimal, "decimal"),
     (UUID, "uuid"))}
-_EMPTY_FACTORIES = (list, tuple, set, frozenset, dict, Map, collections.OrderedDict,
+_EMPTY_FACTORIES = (list, tuple, set, frozenset, dict, frozendict, Map, collections.OrderedDict,
                     collections.Counter, collections.deque, int, float, str, bytes, bool, Decimal)
 
 

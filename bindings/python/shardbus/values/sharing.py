@@ -28,7 +28,7 @@ def is_mutable(value: object) -> bool:
         if not (getattr(cls, "model_config", {}).get("frozen")
                 or getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)):
             return True
-    elif not issubclass(cls, tuple):
+    elif not issubclass(cls, (tuple, frozendict)):
         return False
     return any(is_mutable(part) for _, _, part in parts_of(value))
 
@@ -55,7 +55,7 @@ def _referents(item: Any, whole: bool) -> list[Any]:
         return [item.__closure__, item.__defaults__]
     if whole or issubclass(cls, BaseException):
         return gc.get_referents(item)
-    if issubclass(cls, (*CONTAINERS, tuple)):
+    if issubclass(cls, (*CONTAINERS, tuple, frozendict)):
         return gc.get_referents(item) if len(item) <= _MAX_ITEMS else []
     is_runtime = (issubclass(cls, (type, types.ModuleType, types.FrameType))
                   or str(cls.__module__).startswith(("shardbus.", "asyncio.", "logging")))

@@ -10,13 +10,13 @@ import types
 from collections.abc import Collection, Iterator
 from typing import Any
 
-from .compare import ATOMS, SEQUENCES, attributes_of, parts_of
+from .compare import ATOMS, MAPPINGS, SEQUENCES, attributes_of, parts_of
 from .records import record_of
 from .scalars import scalar_of
 
 Place = tuple[Any, ...]  # the attribute names and keys that lead to a value
 
-_CONTAINERS = (dict, *SEQUENCES, set, frozenset)
+_CONTAINERS = (*MAPPINGS, *SEQUENCES, set, frozenset)
 _MUTABLE = (dict, list, set, collections.deque)
 _MAX_USES = 100_000
 _MAX_DEPTH = 3

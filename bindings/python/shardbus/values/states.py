@@ -149,7 +149,8 @@ class SavedStateCodec(Codec):
         if not self._matters(found):
             return True
         if (self._strict or found.loss is not compare.Loss.TYPE or is_new_kind(type(found.old))
-                or isinstance(found.old, (collections.defaultdict, collections.Counter))):
+                or isinstance(found.old, (collections.defaultdict, collections.Counter,
+                                          frozendict))):
             return False
         if self._durable and self._only_assigns and not isinstance(found.old, _PLAIN_BASES):
             return False

@@ -46,6 +46,8 @@ def _anatomy(cls: Any) -> tuple[Any, bool] | None:
         return lambda one: [*one, *one.values(), getattr(one, "default_factory", None)], True
     if issubclass(cls, collections.deque):
         return lambda one: [*one, one.maxlen], True
+    if issubclass(cls, frozendict):
+        return lambda one: [*one, *one.values()], False
     mutable = issubclass(cls, (list, set, bytearray))
     return (list, mutable) if mutable or issubclass(cls, (tuple, frozenset)) else None
 

@@ -80,4 +80,6 @@ def with_names(value: Any, classes: Collection[type]) -> Any:
         return frozenset(with_names(item, classes) for item in value)
     if isinstance(value, (list, tuple, collections.deque)):
         return tuple(with_names(item, classes) for item in value)
+    if isinstance(value, frozendict):  # it may be a key, or an item of a set
+        return frozendict(with_names(dict(value), classes))
     return value
