@@ -7,6 +7,7 @@ import types
 import uuid
 from collections import defaultdict
 from dataclasses import dataclass, field, make_dataclass
+from typing import NamedTuple
 
 import pytest
 import shardbus
@@ -121,6 +122,19 @@ def test_entities_do_not_share_a_list_in_a_default_frozendict():
         state = changes(Shelved, lambda entity: entity.state.rows["top"].append(1)).state
         assert unpackb(state) == {"rows": {"top": [1]}}
     assert Shelves().rows == {"top": []}
+
+
+def test_entities_do_not_share_the_default_list_of_a_named_tuple():
+    class Shelf(NamedTuple):
+        books: list[int] = []
+
+    class Single:
+        state: make_dataclass("State", [("top", Shelf, field(default_factory=Shelf))])
+
+    for _ in range(2):
+        state = changes(Single, lambda entity: entity.state.top.books.append(1)).state
+        assert unpackb(state) == {"top": [[1]]}
+    assert Shelf().books == []
 
 
 def test_a_constructor_may_turn_a_frozendict_into_a_subclass():

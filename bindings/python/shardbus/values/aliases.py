@@ -53,7 +53,7 @@ def unshare(entity: object, names: Sequence[str], own: Collection[int] = ()) -> 
     while foreign and waiting:
         owner, children = waiting.pop()
         for key, item in children.items():
-            is_fixed = type(item) is tuple or isinstance(item, frozendict)
+            is_fixed = isinstance(item, (tuple, frozendict))
             if not foreign.isdisjoint(mutable_parts(item) if is_fixed else [id(item)]):
                 with contextlib.suppress(TypeError):  # it holds a resource, so it is never stored
                     _put(owner, key, copy.deepcopy(item, copies))
