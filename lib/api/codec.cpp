@@ -16,7 +16,7 @@ using Buffers = std::vector<std::unique_ptr<msgpack::sbuffer>>;
 
 // Neither has a destructor: static objects, such as a node, end after what has one.
 [[gnu::tls_model("initial-exec")]] thread_local Buffers* buffers = nullptr;
-[[gnu::tls_model("initial-exec")]] thread_local std::size_t level = 0;
+[[gnu::tls_model("initial-exec")]] thread_local std::size_t buffer_level = 0;
 
 struct ThreadEnd {
   ThreadEnd() = default;
@@ -35,8 +35,8 @@ void make_buffers() {
 
 msgpack::sbuffer& pack_buffer() {
   if (buffers == nullptr) make_buffers();
-  while (buffers->size() <= level) buffers->push_back(std::make_unique<msgpack::sbuffer>());
-  return *(*buffers)[level];
+  while (buffers->size() <= buffer_level) buffers->push_back(std::make_unique<msgpack::sbuffer>());
+  return *(*buffers)[buffer_level];
 }
 
 bool round_whole_floats(msgpack::object& object) {
@@ -76,11 +76,11 @@ std::string shown(std::string_view payload) {
 }
 
 OwnPackBuffer::OwnPackBuffer() noexcept {
-  ++level;
+  ++buffer_level;
 }
 
 OwnPackBuffer::~OwnPackBuffer() {
-  --level;
+  --buffer_level;
 }
 
 }  // namespace shardbus::detail

@@ -120,8 +120,8 @@ void Reminders::fire_due(Record& record, std::int64_t now_ms) {
       outbox_.add(record, {0, record.shard.type(), record.id, reminder.method,
                            wire::with_reminder({}, reminder.name), reminder.payload});
     } else if (reminder.period_ms <= 0) {  // a hook set it while its last tick was on the way
-      constexpr std::int64_t kRetryMs = 100;
-      reminder.due_ms = now_ms + kRetryMs;
+      constexpr std::int64_t kPostponeMs = 100;
+      reminder.due_ms = now_ms + kPostponeMs;
       put(record, reminder);
     }
     if (reminder.period_ms <= 0) continue;
