@@ -82,6 +82,6 @@ def add_and_remove(node, subscriber):
     remove(node)
 
 
-def remove(node):
-    words = ("subscriptions", "remove", "late", "brief", "--yes")
+def remove(node, source="brief"):
+    words = ("subscriptions", "remove", "late", source, "--yes")
     wait_until(lambda: node.ctl(*words).returncode == 0, "it is removed", TIMEOUT)

@@ -61,8 +61,16 @@ class Planner {
     if (!has_own && last_missing() > last_kept() && may_be_trimmed()) return expire();
     if (replays) return begin_rewind();
     if (last_missing() == reached_) return continue_at_next();
-    // Trimming leaves no holes. A read may end inside one, so only its first revision is certain.
-    return jump(in_hole(has_own ? reached_ + 1 : last_missing()), "erased");
+    return has_own ? pass_hole() : jump(in_hole(last_missing()), "erased");
+  }
+
+  // Trimming leaves no hole after an event, and an erase does so only under a mark. A read may end
+  // inside a hole, so only its first revision is certain. Any other hole is from a time when the
+  // type stored states, and a read from its start finds its end.
+  Plan pass_hole() {
+    if (reached_ < source_.mark.last_erase()) return jump(in_hole(reached_ + 1), "erased");
+    progress_.is_before_hole = true;
+    return {};
   }
 
   // A receiver that has begun without an origin did so while it wanted every event. If it loses its
@@ -96,10 +104,14 @@ class Planner {
   // nothing about the events before an erase.
   [[nodiscard]] bool may_be_trimmed() const {
     const Mark& mark = source_.mark;
+    if (last_missing() <= mark.prior_erase) return has_only_remains();
     const bool has_snapshot = slice_.has_state && mark.erased != mark.intact;
     return (reached_ < mark.intact && (mark.trimmed || has_snapshot)) ||
            last_missing() > std::max(mark.intact, mark.erased);
   }
+  // The events after the missing ones were erased before the mark, and stay only for another
+  // subscription. The receiver must not take them for a whole history.
+  [[nodiscard]] bool has_only_remains() const { return last_missing() < source_.mark.prior_erase; }
   [[nodiscard]] bool is_skipped(std::string_view notice) const {
     const std::optional<Failure>& failure = source_.mark.failure;
     return failure && failure->skips && failure->revision == reached_ + 1 &&
@@ -184,6 +196,8 @@ class Planner {
     const std::optional<std::uint64_t> owed = owed_after();
     if (owed && last_missing() > std::max(*owed, reached_)) {
       reached_ = std::max(*owed, reached_);
+      // Only now can it pass over them. Later, its cursor is compared with the last of them.
+      if (has_only_remains()) return jump(in_hole(source_.mark.prior_erase), "erased");
       if (may_be_trimmed()) return expire();
       owes_erase = owes_erase || has_had_events() || was_written_without_mark();
     }
@@ -336,7 +350,8 @@ JournalRange next_range(const Progress& progress, std::uint64_t committed) {
   const Cursor& cursor = progress.cursor;
   if (progress.check == Check::reading) return {{}, 1, cursor.furthest().revision, 1, true};
   const bool is_bare = progress.confirmed && cursor.at.kind == Position::Kind::revision;
-  const std::uint32_t own = cursor.has_begun() && !progress.rewinds && !is_bare ? 1 : 0;
+  const bool omits_own = progress.rewinds || progress.is_before_hole || is_bare;
+  const std::uint32_t own = cursor.has_begun() && !omits_own ? 1 : 0;
   return {.lowest = reached_by(progress) + 1 - own,
           .highest = committed,
           .limit = progress.limit + own,

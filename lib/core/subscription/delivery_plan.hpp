@@ -26,7 +26,7 @@ struct Progress {
   void forget_reads() {
     search.reset();
     check = Check::none;
-    rewinds = false;
+    rewinds = is_before_hole = false;
   }
 
   Cursor cursor{};
@@ -34,7 +34,8 @@ struct Progress {
   std::uint32_t limit = 32;  // of the events that are sent together
   std::optional<Search> search{};
   Check check = Check::none;
-  bool rewinds = false;  // it looks for the start of a replay that has no notice
+  bool rewinds = false;         // it looks for the start of a replay that has no notice
+  bool is_before_hole = false;  // the revision after the cursor's event has none
 };
 
 struct Source {

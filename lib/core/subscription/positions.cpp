@@ -8,7 +8,7 @@ namespace shardbus::subscription {
 namespace {
 
 constexpr std::uint64_t kRowFormat = 1;
-constexpr std::uint32_t kCursorItems = 7, kRepeatingCursorItems = 11;
+constexpr std::uint32_t kCursorItems = 7, kRepeatingCursorItems = 11, kMarkItems = 9;
 
 std::int64_t first_due(std::uint32_t number) {
   return kPositionRowsFrom + number * kTimesPerSubscription;
@@ -128,17 +128,20 @@ std::optional<Mark> Mark::decode(std::int64_t due_ms, std::string_view payload) 
   Mark mark{.number = static_cast<std::uint32_t>((due_ms - first_due(0)) / kTimesPerSubscription),
             .since_ms = due_ms % kTimesPerSubscription};
   wire::Cursor in(payload);
-  wire::read_array(in, 9, [&] {
-    if (in.uint() != kRowFormat) return in.fail();
-    mark.receiver = in.text(wire::kTypeBytesMax);
-    mark.acknowledged = in.uint();
-    mark.intact = in.uint();
-    mark.trim_to = in.uint();
-    mark.trimmed = in.boolean();
-    mark.overflowed = in.boolean();
-    if (!in.take_nil()) mark.failure = read_failure(in);
-    mark.erased = in.uint();
-  });
+  const std::uint32_t items = in.array();
+  if (items < kMarkItems || in.uint() != kRowFormat) return std::nullopt;
+  mark.receiver = in.text(wire::kTypeBytesMax);
+  mark.acknowledged = in.uint();
+  mark.intact = in.uint();
+  mark.trim_to = in.uint();
+  mark.trimmed = in.boolean();
+  mark.overflowed = in.boolean();
+  if (!in.take_nil()) mark.failure = read_failure(in);
+  mark.erased = in.uint();
+  if (items > kMarkItems) {
+    mark.prior_erase = in.uint();
+    in.skip(items - kMarkItems - 1);
+  }
   return in.ok() ? std::optional(std::move(mark)) : std::nullopt;
 }
 
@@ -152,7 +155,7 @@ store::Reminder Mark::row() const {
       first_due(number) + std::clamp<std::int64_t>(since_ms, 0, kTimesPerSubscription - 1), 0,
       "$backlog"};
   wire::Writer out(stored.payload);
-  out.array(9);
+  out.array(prior_erase == 0 ? kMarkItems : kMarkItems + 1);
   out.uint(kRowFormat);
   out.str(receiver);
   out.uint(acknowledged);
@@ -162,6 +165,7 @@ store::Reminder Mark::row() const {
   out.boolean(overflowed);
   failure ? write_failure(out, *failure) : out.nil();
   out.uint(erased);
+  if (prior_erase != 0) out.uint(prior_erase);
   return stored;
 }
 

@@ -65,6 +65,7 @@ struct Mark {
   [[nodiscard]] std::uint64_t trim_limit(std::uint64_t wanted, std::int64_t now_ms) const;
   // Returns whether the mark has changed.
   bool note_trim(std::uint64_t wanted, std::uint64_t allowed);
+  [[nodiscard]] std::uint64_t last_erase() const { return std::max(erased, prior_erase); }
   friend bool operator==(const Mark&, const Mark&) = default;
 
   std::string receiver{};
@@ -77,6 +78,8 @@ struct Mark {
   bool overflowed = false;         // undelivered events have been trimmed
   std::optional<Failure> failure{};
   std::uint64_t erased = 0;  // of the last erase or purge under this mark, or just before it
+  // Of the last known erase before the mark, or of a purge under it. 0 if there is none.
+  std::uint64_t prior_erase = 0;
 };
 
 // After which revision a receiver began. When it begins again, this tells a loss from what it never

@@ -29,7 +29,7 @@ class SubscriptionPort {
 
   // --- for a source ---
   // Before the revision of an entity with events grows.
-  virtual void before_change(Record& record) = 0;
+  virtual void before_change(Record& record, bool erases) = 0;
   // Whether this node sends the events of that type to a receiver now.
   [[nodiscard]] virtual bool sends(const std::string& source) const = 0;
   // The next three are for a record with positions. This one returns how far its events may be

@@ -347,7 +347,7 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
     record.patches->add(record.stored, changes, context_.fingerprints == FingerprintBy::value);
   }
   if (behaviour.persistence == Persistence::events && (changes.erase || !changes.events.empty()))
-    parts_.table.subscriptions().before_change(record);
+    parts_.table.subscriptions().before_change(record, changes.erase);
   store::EntityWrite& write = parts_.table.write(record, 0);
   UsageShare& usage = record.shard.open->usage;
   for (std::string& event : changes.events) {

@@ -192,7 +192,7 @@ void Flow::read(std::uint32_t database) {
     if (must_wait(*lane)) {
       sleep(lane, milliseconds(lane->backoff.has_timed_out() ? 500 : 20));
     } else if (subscription_.removed) {
-      marks_.remove(record, subscription_.receiver);
+      marks_.abandon(record, subscription_);
     } else if (record.shard.database != database) {
       queue(lane);
     } else {

@@ -6,15 +6,17 @@ namespace shardbus::subscription {
 
 // A removed subscription may return. It does without an origin only where its sweep and the
 // write's epoch will both show that the source is younger.
-void Marks::before_change(Record& record) {
+void Marks::before_change(Record& record, bool erases) {
   for (const auto* const list : {&keeper_.registry().all(), &keeper_.unlisted().all()}) {
     for (const Subscription& one : *list) {
       if (one.source != record.shard.type()) continue;
       if (!one.removed) {
         ensure(record, one);
-      } else if (!keeper_.trusts_origins(one) || !one.precedes(record.shard.epoch)) {
-        origins_.ensure(record, one);
+        continue;
       }
+      if (!keeper_.trusts_origins(one) || !one.precedes(record.shard.epoch))
+        origins_.ensure(record, one);
+      if (erases) origins_.note_missed_erase(record, one);
     }
   }
   record.epoch = record.shard.epoch;
@@ -30,6 +32,10 @@ void Marks::ensure(Record& record, const Subscription& subscription) {
             subscription.sweep_from ? 0 : revision, revision};
   mark.trimmed = record.stored.state.data != nullptr;
   if (!record.is_stored()) mark.erased = revision;
+  // A snapshot replaces the revision of an erase, which only the other marks may still know.
+  if (!mark.trimmed) mark.prior_erase = record.stored.state.revision;
+  for (const auto& other : EntityPositions::of(record).marks)
+    mark.prior_erase = std::max(mark.prior_erase, other.mark.last_erase());
   put_row(parts_.table, record, mark.row());
   EntityPositions::of(record).marks.push_back({std::move(mark)});
 }
@@ -114,6 +120,12 @@ void Marks::remove(Record& record, const std::string& receiver) {
   trim(record, trim_limit(record, std::min(mark.trim_to, before_newest)));
 }
 
+void Marks::abandon(Record& record, const Subscription& removed) {
+  const Mark& mark = EntityPositions::find(record, removed.receiver)->mark;
+  if (mark.erased > mark.acknowledged) origins_.note_missed_erase(record, removed);
+  remove(record, removed.receiver);
+}
+
 bool Marks::resume_trimming(Record& record, std::string_view receiver) {
   const EntityPositions::Marked* const marked = EntityPositions::find(record, receiver);
   if (marked == nullptr) return false;
@@ -151,7 +163,7 @@ void Marks::on_purged(Record& record) {
   origins_.save(record);
   for (auto& [mark, lane] : EntityPositions::of(record).marks) {
     mark = {mark.receiver, mark.number, mark.since_ms, mark.acknowledged};  // an error may quote it
-    mark.erased = record.stored.revision;
+    mark.erased = mark.prior_erase = record.stored.revision;
     lane.reset();
     put_row(parts_.table, record, mark.row());
   }

@@ -20,12 +20,14 @@ class Marks {
   // These two also trim what no mark needs any more. A mark stays while much of that is left.
   void save(Record& record, const Mark& mark);
   void remove(Record& record, const std::string& receiver);
+  // Like `remove`, for a subscription that has ended and so does not get the rest.
+  void abandon(Record& record, const Subscription& removed);
   // Takes one step of that trimming, for which marks that are too old spare nothing. True: another
   // step may get further.
   bool resume_trimming(Record& record, std::string_view receiver);
 
   // See SubscriptionPort.
-  void before_change(Record& record);
+  void before_change(Record& record, bool erases);
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted);
   void on_purged(Record& record);
 

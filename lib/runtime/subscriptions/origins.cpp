@@ -65,6 +65,13 @@ void Origins::ensure(Record& record, const Subscription& subscription) const {
   set(record, subscription, {.revision = revision, .after = after, .provisional = true});
 }
 
+// With another `after`, `ensure` or the subscription's start shows that the source was written.
+void Origins::note_missed_erase(Record& record, const Subscription& removed) const {
+  const SubscriptionSpec& spec = removed.spec;
+  if (spec.after != SubscriptionSpec::After::zero || spec.on_notice.empty()) return;
+  if (is_missing(record, removed)) set(record, removed, {.after = spec.after, .provisional = true});
+}
+
 void Origins::inherit(Record& record, const Subscription& subscription) const {
   const SubscriptionSpec::After after = subscription.spec.after;
   if (after == SubscriptionSpec::After::zero) return;

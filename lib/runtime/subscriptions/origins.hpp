@@ -16,6 +16,8 @@ class Origins {
   void set(Record& record, const Subscription& subscription, Origin value) const;
   // Gives the source a provisional one, unless it has one or needs none.
   void ensure(Record& record, const Subscription& subscription) const;
+  // For a removed subscription, which is to report that erase if it returns.
+  void note_missed_erase(Record& record, const Subscription& removed) const;
   // A receiver that has not begun is owed what the source's former receivers have not had.
   void inherit(Record& record, const Subscription& subscription) const;
 

@@ -219,7 +219,9 @@ Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
   }
   if (servers_ != stored_servers_) next.note_servers(servers_);
   for (const Subscription& one : next.all()) {
-    const DurableShard* const first = one.removed ? nullptr : parts_.first_shard(one.source);
+    // A type that stores states writes no marks, so its epochs must count as left out.
+    const bool is_marked = !one.removed && parts_.has_source(one.source);
+    const DurableShard* const first = is_marked ? parts_.first_shard(one.source) : nullptr;
     if (first != nullptr) next.find_live(one.receiver, one.source)->note_epoch(first->epoch);
   }
   if (owes_sweeps_) next.sweep_all();

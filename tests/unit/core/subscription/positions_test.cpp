@@ -23,6 +23,14 @@ TEST(StoredMark, HasAFailureWithOrWithoutItsOptionalElements) {
   expect_stored_as(head + "\x99" + failure + std::string("\x93\0\0\0\x09\x08", 6));
 }
 
+TEST(StoredMark, HasATenthElementOnlyWithAPriorErase) {
+  const Mark mark{"r", 1, 1000, 2, 3, 4, false, false, {}, 8, 1};
+  const std::string bytes = "\x9a\x01\xa1r\x02\x03\x04\xc2\xc2\xc0\x08\x01";
+  EXPECT_EQ(mark.row().payload, bytes);
+  EXPECT_EQ(Mark::decode(mark.row().due_ms, bytes), mark);
+  EXPECT_EQ(Mark::decode(mark.row().due_ms, bytes.substr(0, bytes.size() - 1)), std::nullopt);
+}
+
 TEST(StoredCursor, HasAHighWaterMarkOnlyWhileItRepeatsEvents) {
   using enum wire::EventPosition::Kind;
   const Cursor reached{{cursor, 9, 4, 5}, 6, 7};
