@@ -26,6 +26,10 @@ struct EventPosition {
   static EventPosition of(const store::Event& event) {
     return {Kind::cursor, event.revision, event.epoch, event.time_ms};
   }
+  // A cursor for a revision that has no stored event. It fits only a history that has none either.
+  static EventPosition of_missing(std::uint64_t revision) {
+    return {revision == 0 ? Kind::revision : Kind::cursor, revision};
+  }
   // Errors: invalid_argument, history_changed (it is a cursor of another entity).
   static Result<EventPosition> parse(std::string_view text, EntityTag entity);
   [[nodiscard]] std::string text(EntityTag entity) const;

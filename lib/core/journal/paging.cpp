@@ -46,8 +46,12 @@ Status check_position(const wire::EventsRequest& request, JournalSlice& slice) {
                            ", and not " + std::to_string(from.revision));
   }
   if (!is_cursor) return {};
-  if (slice.events.empty() || slice.events.front().revision != from.revision)
-    return expired_at(request, from.revision, slice);
+  if (slice.events.empty() || slice.events.front().revision != from.revision) {
+    if (from != wire::EventPosition::of_missing(from.revision))
+      return expired_at(request, from.revision, slice);
+    if (slice.events.size() > request.limit) slice.events.pop_back();
+    return {};
+  }
   if (wire::EventPosition::of(slice.events.front()) != from)
     return changed_because("revision " + std::to_string(from.revision) + " is another event");
   slice.events.erase(slice.events.begin());
@@ -63,11 +67,11 @@ wire::EventPosition resolve_position(const wire::EventsRequest& request,
   const bool is_erased =
       !slice.has_state && (slice.events.empty() || slice.events.front().revision < slice.revision);
   if (request.backwards) return {.revision = is_now && !is_erased ? slice.revision + 1 : 0};
-  if (slice.events.empty()) return {.revision = slice.revision};
+  if (slice.events.empty()) return wire::EventPosition::of_missing(slice.revision);
   const store::Event& first = slice.events.front();
   if (!is_now) return {.revision = first.revision - 1};
   return first.revision == slice.revision ? wire::EventPosition::of(first)
-                                          : wire::EventPosition{.revision = slice.revision};
+                                          : wire::EventPosition::of_missing(slice.revision);
 }
 
 }  // namespace

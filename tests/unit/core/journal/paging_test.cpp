@@ -49,8 +49,16 @@ TEST(EventPages, ContinueEachPositionOrSayWhyNot) {
 
 TEST(EventPages, AHistoryThatIsTrimmedWholeIsNotAnEmptyOne) {
   EXPECT_EQ(events_read("now", true, 8), "history_expired");
-  for (const char* const position : {"now", "oldest", "6"})
-    EXPECT_EQ(events_read(position, false, 8), " to 6") << position;
+  EXPECT_EQ(events_read("6", false, 8), " to 6");
+  for (const char* const position : {"now", "oldest", "6-0-0-7"})
+    EXPECT_EQ(events_read(position, false, 8), " to 6-0-0-7") << position;
+}
+
+TEST(EventPages, TheCursorOfAMissingEventFitsOnlyWhileThatIsMissing) {
+  EXPECT_EQ(events_read("2-0-0-7", false), "345 to 5-2-99-7");
+  EXPECT_EQ(events_read("1-0-0-7", false), "history_expired");
+  EXPECT_EQ(events_read("3-0-0-7", false), "history_changed");
+  EXPECT_EQ(events_read("7-0-0-7", false), "history_changed");
 }
 
 // The events before an erase may be waiting for a subscriber, and `oldest` then names those.
