@@ -97,10 +97,16 @@ Problems application_problems(const Json& report) {
                        " (see `shardbusctl workers --failures`)");
   }
   add_new_dead_letters(problems, report);
-  std::set<std::string> stuck;
+  std::set<std::string> stuck, unreceived;
   for (const Json& row : report.value("subscriptions", Json::array())) {
-    if (row.at("parked") != 0 || row.at("state") == "no_source")
-      stuck.insert(cell(row.at("receiver")) + " to " + cell(row.at("source")));
+    const std::string name = cell(row.at("receiver")) + " to " + cell(row.at("source"));
+    if (row.at("parked") != 0 || row.at("state") == "no_source") stuck.insert(name);
+    if (row.at("state") == "no_receiver" && row.at("sources") != 0) unreceived.insert(name);
+  }
+  if (!unreceived.empty()) {
+    problems.push_back(
+        "Events wait for subscriptions that no running host declares: " + first_few(unreceived) +
+        " (start one, or run `shardbusctl subscriptions remove`)");
   }
   if (!stuck.empty()) {
     problems.push_back("Subscriptions have parked sources, or no source type: " + first_few(stuck) +

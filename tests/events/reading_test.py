@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import msgpack
 import pytest
 import shardbus
+from archives import archive
 from keyed import Keys, reload
 from rooms import TIMEOUT, post, revisions, serving, texts
 from waiting import wait_until
@@ -188,6 +189,16 @@ def test_the_command_warns_of_a_gap_in_the_stored_events(node):
     for after, warns in ((2, True), (4, False)):
         done = node.ctl("events", "brief", "listed", "--after", str(after))
         assert done.returncode == 0 and ("revisions 3 to 4 were trimmed" in done.stderr) == warns
+
+
+def test_the_command_warns_of_a_gap_between_listed_events():
+    with serving("memory") as node:
+        shardbus.Worker(node.address, [archive("behind", "room")]).start(TIMEOUT).stop()
+        room = node.client.entity("room", "reused")
+        post(room, 1, 2)
+        room.ask("close", None, TIMEOUT)
+        post(room, 4)
+        assert "revisions 3 to 3 were" in node.ctl("events", "room", "reused").stderr
 
 
 def test_the_command_warns_if_no_event_is_left_or_the_revision_is_unknown(node):

@@ -110,10 +110,12 @@ void show_events(const Globals& globals, const StoreArguments& given) {
     for (Json& event : page) events.push_back(std::move(event));
   }
   if (events.empty()) reader.warn_if_unknown(given.type);
-  // Without a revision to continue from, the user has asked for whatever is stored.
+  // Without a revision to continue from, the user has asked to begin wherever the events do.
   if (paging.after > 0) {
     warn_of_gaps(paging.after, events);
     if (next.is_null()) warn_of_missing_end(reader, entity_key(given), query);
+  } else if (!events.empty()) {
+    warn_of_gaps(events.front().at("revision").get<std::uint64_t>(), events);
   }
   print_page(globals, given.source, "events", std::move(events), next);
 }
