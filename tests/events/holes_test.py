@@ -40,6 +40,7 @@ class Source:
             kind, _, number = item.strip("()").rpartition(" ")
             revision = int(number)
             assert kind != "erased" or revision in self.erases, story
+            assert kind != "expired" or self.type_name == "brief", story
             assert kind or revision - 1 in starts, story
             assert kind == "replayed" or revision > min(starts), story
             starts = {revision}
@@ -97,7 +98,32 @@ def test_the_rest_of_an_erased_history_is_not_taken_for_the_whole(on_notice):
         post(brief, 6)
         with shardbus.Worker(node.address, [archive("late", "brief", on_notice=on_notice)]):
             operate(node, "wait", "late", "brief")
-            assert kept(node, "late", "a") == (["(erased 5)", "6"] if on_notice else ["6"])
+            first = ["(erased 5)", "6"] if on_notice else ["6"]
+            assert kept(node, "late", "a") == first
+            operate(node, "replay", "late", "brief", "--yes")
+            operate(node, "wait", "late", "brief")
+            assert kept(node, "late", "a") == first + (["(replayed 0)"] if on_notice else []) + first
+
+
+@pytest.mark.parametrize("on_notice", ["note", None])
+def test_an_erase_is_no_loss_although_its_last_event_stays_for_another_subscriber(on_notice):
+    late = archive("late", "room", on_notice=on_notice)
+    with serving("memory") as node:
+        room = node.client.entity("room", "a")
+        with shardbus.Worker(node.address, [archive("other", "room")]):
+            with shardbus.Worker(node.address, [late]):
+                post(room, 1, 2)
+                operate(node, "wait", "late", "room")
+                await_row(node, "late", sources=0)
+            remove(node, "room")
+            post(room, 3, 4)
+            operate(node, "wait", "other", "room")
+            await_row(node, "other", sources=0)
+        room.ask("close", None, TIMEOUT)
+        post(room, 6)
+        with shardbus.Worker(node.address, [late]):
+            operate(node, "wait", "late", "room")
+            assert kept(node, "late", "a") == ["1", "2", *(["(erased 5)"] if on_notice else []), "6"]
 
 
 @pytest.mark.parametrize("is_removed_first", [True, False])
@@ -153,20 +179,24 @@ def test_a_time_without_events_is_a_loss_and_not_an_erase(store):
     with Cluster(*PATIENT, "--store", store) as cluster:
         (node,) = cluster.start("a")
         with shardbus.Worker(node.address, [source("events"), late]):
-            for name in ("busy", "idle", "erased"):
+            for name in ("busy", "idle", "erased", "later"):
                 post(node.client.entity("brief", name), 1, 2)
             operate(node, "wait", "late", "brief")
             await_row(node, "late", sources=0)
         node.restart(kill=False)
         with shardbus.Worker(node.address, [source("state")]):
-            for name in ("busy", "busy", "idle"):
+            for name in ("busy", "busy", "idle", "later"):
                 node.client.entity("brief", name).ask("count", None, TIMEOUT)
             node.client.entity("brief", "erased").ask("close", None, TIMEOUT)
             operate(node, "pause", "late", "brief")
             operate(node, "resume", "late", "brief")
         node.restart(kill=False)
+        with shardbus.Worker(node.address, [source("events")]):
+            post(node.client.entity("brief", "later"), 4)
+            node.client.entity("brief", "later").ask("close", None, TIMEOUT)
         with shardbus.Worker(node.address, [source("events"), late]):
             post(node.client.entity("brief", "busy"), 5)
+            await_kept(node, "late", "later", [1, 2, "(expired 3)", 4, "(erased 5)"])
             await_kept(node, "late", "busy", [1, 2, "(expired 4)", 5])
             await_kept(node, "late", "idle", [1, 2, "(expired 3)"])
             await_kept(node, "late", "erased", [1, 2, "(erased 3)"])

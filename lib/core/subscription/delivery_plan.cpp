@@ -58,7 +58,9 @@ class Planner {
       return {};
     }
     // A replay passes over what is trimmed, so a loss has to be accepted before it.
-    if (!has_own && last_missing() > last_kept() && may_be_trimmed()) return expire();
+    const bool lacks_events = !has_own && last_missing() > last_kept();
+    if (lacks_events && has_only_remains()) return pass_remains();
+    if (lacks_events && may_be_trimmed()) return expire();
     if (replays) return begin_rewind();
     if (last_missing() == reached_) return continue_at_next();
     return has_own ? pass_hole() : jump(in_hole(last_missing()), "erased");
@@ -68,9 +70,22 @@ class Planner {
   // inside a hole, so only its first revision is certain. Any other hole is from a time when the
   // type stored states, and a read from its start finds its end.
   Plan pass_hole() {
-    if (reached_ < source_.mark.last_erase()) return jump(in_hole(reached_ + 1), "erased");
+    const Mark& mark = source_.mark;
+    if (reached_ < (reached_ < mark.intact ? mark.prior_erase : mark.erased))
+      return jump(in_hole(reached_ + 1), "erased");
     progress_.is_before_hole = true;
     return {};
+  }
+
+  // A cursor with a time is later compared with the last event before it, which is one of these.
+  Plan pass_remains() {
+    Position to = in_hole(source_.mark.prior_erase);
+    if (to.time_ms != 0 && progress_.confirmed) {
+      if (!progress_.search) return start_search(INT64_MAX, to.revision);
+      to.epoch = progress_.search->found.epoch;
+      to.time_ms = progress_.search->found.time_ms;
+    }
+    return jump(to, "erased");
   }
 
   // A receiver that has begun without an origin did so while it wanted every event. If it loses its
@@ -104,7 +119,7 @@ class Planner {
   // nothing about the events before an erase.
   [[nodiscard]] bool may_be_trimmed() const {
     const Mark& mark = source_.mark;
-    if (last_missing() <= mark.prior_erase) return has_only_remains();
+    if (last_missing() == mark.prior_erase) return false;
     const bool has_snapshot = slice_.has_state && mark.erased != mark.intact;
     return (reached_ < mark.intact && (mark.trimmed || has_snapshot)) ||
            last_missing() > std::max(mark.intact, mark.erased);
@@ -196,8 +211,7 @@ class Planner {
     const std::optional<std::uint64_t> owed = owed_after();
     if (owed && last_missing() > std::max(*owed, reached_)) {
       reached_ = std::max(*owed, reached_);
-      // Only now can it pass over them. Later, its cursor is compared with the last of them.
-      if (has_only_remains()) return jump(in_hole(source_.mark.prior_erase), "erased");
+      if (has_only_remains()) return pass_remains();
       if (may_be_trimmed()) return expire();
       owes_erase = owes_erase || has_had_events() || was_written_without_mark();
     }
@@ -260,8 +274,8 @@ class Planner {
   // Without notices the receiver keeps what it has, so its cursor goes back only as far as events
   // can be repeated.
   [[nodiscard]] Plan rewind() const {
-    const bool repeats = last_missing() < cursor_.at.revision;
-    return restart(repeats ? Position{.revision = last_missing()} : cursor_.at);
+    const std::uint64_t after = std::max(last_missing(), source_.mark.prior_erase);
+    return restart(after < cursor_.at.revision ? Position{.revision = after} : cursor_.at);
   }
 
   // After a notice, the receiver gets all events again. After a skip, it gets those that are newer

@@ -220,6 +220,20 @@ TEST(SubscriptionMark, AHoleIsAnEraseOnlyIfTheMarkKnowsOfOne) {
   EXPECT_EQ(notice(0), "expired");
 }
 
+TEST(SubscriptionMark, ALaterEraseDoesNotExplainAHoleFromBeforeTheMark) {
+  const Mark mark{.intact = 3, .trimmed = true, .erased = 5};
+  const store::Event own{2, 1, "e", 1, 20}, next{4, 1, "e", 1, 40};
+  Progress progress{{wire::EventPosition::of(own)}, true};
+  const auto plan = [&](std::vector<store::Event> events) {
+    return plan_delivery({Subscription{}, mark, 5}, progress, {5, false, std::move(events)});
+  };
+  ASSERT_EQ(plan({own, next}).kind, Plan::Kind::read);
+  ASSERT_EQ(next_range(progress, 5).lowest, 3);
+  ASSERT_EQ(plan({next}).kind, Plan::Kind::read);
+  ASSERT_EQ(plan({own}).kind, Plan::Kind::read);  // the history is still the receiver's
+  EXPECT_EQ(plan({next}).notice, "expired");
+}
+
 TEST(SubscriptionMark, ASnapshotThatItHasMissedMayHaveTrimmed) {
   Progress progress{{{.revision = 3}}, true};
   const Mark mark{.intact = 8};
