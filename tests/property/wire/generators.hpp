@@ -1,7 +1,11 @@
 // Random values of the wire's structs, within their limits.
 #pragma once
 
+// RapidCheck uses std::aligned_storage, which Clang reports although it is in a system header.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 #include <rapidcheck/gtest.h>
+#pragma GCC diagnostic pop
 
 #include <algorithm>
 
