@@ -81,6 +81,9 @@ void decode_reply(benchmark::State& state) {
   decode_a_batch(state, short_reply());
 }
 
+#ifdef __clang__
+#pragma clang diagnostic ignored "-Wc2y-extensions"  // these macros use __COUNTER__
+#endif
 BENCHMARK(encode_tell);
 BENCHMARK(encode_ask);
 BENCHMARK(encode_routed_ask);

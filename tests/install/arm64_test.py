@@ -68,6 +68,14 @@ def test_the_unit_tests_pass(qemu, name, tmp_path):
           f"{', '.join(skipped) or 'none'}; left out by name: {NOT_EMULATED}")
 
 
+def test_the_command_line_tool_runs(qemu, cluster):
+    build("shardbusctl")
+    node = cluster.add("native")
+    node.ask("counter", IDS[1], "add", {"amount": AMOUNT})
+    assert str(AMOUNT) in run(*qemu, CROSS / "bin/shardbusctl", "--node", node.address, "ask",
+                              "counter", IDS[1], "get")
+
+
 @pytest.fixture(scope="module")
 def brokers(qemu, tmp_path_factory):
     """The program that starts shardbusd, for each machine."""

@@ -3,12 +3,12 @@
 
 #include "store/caller.hpp"
 #include "store/databases.hpp"
+#include "store/indexed.hpp"
 
 namespace shardbus::store::test {
 namespace {
 
 using enum Outcome;
-using Ids = std::vector<std::string>;
 
 class Conformance : public testing::TestWithParam<std::string> {
  public:
