@@ -102,7 +102,8 @@ def test_the_rest_of_an_erased_history_is_not_taken_for_the_whole(on_notice):
             assert kept(node, "late", "a") == first
             operate(node, "replay", "late", "brief", "--yes")
             operate(node, "wait", "late", "brief")
-            assert kept(node, "late", "a") == first + (["(replayed 0)"] if on_notice else []) + first
+            notices = ["(replayed 0)"] if on_notice else []
+            assert kept(node, "late", "a") == first + notices + first
 
 
 @pytest.mark.parametrize("on_notice", ["note", None])
@@ -123,7 +124,8 @@ def test_an_erase_is_no_loss_although_its_last_event_stays_for_another_subscribe
         post(room, 6)
         with shardbus.Worker(node.address, [late]):
             operate(node, "wait", "late", "room")
-            assert kept(node, "late", "a") == ["1", "2", *(["(erased 5)"] if on_notice else []), "6"]
+            notices = ["(erased 5)"] if on_notice else []
+            assert kept(node, "late", "a") == ["1", "2", *notices, "6"]
 
 
 @pytest.mark.parametrize("is_removed_first", [True, False])
