@@ -298,6 +298,7 @@ std::string set(const Option& option, std::string_view text, std::string* value)
 template <std::unsigned_integral Number>
 std::string set_number(const Option& option, std::string_view text, Number* value) {
   const auto number = parse_digits(text);
+  if (text.starts_with('-') && parse_digits(text.substr(1)) > 0U) return range_error(option, text);
   if (!number) return in_quotes(text) + " is not a whole number; use " + describe_values(option);
   if (*number < option.min || *number > option.max) return range_error(option, text);
   *value = static_cast<Number>(*number);

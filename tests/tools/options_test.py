@@ -17,7 +17,7 @@ SECRETS = ["postgresql://app:hunter2@db/orders", "postgres://db/orders?password=
     ("--store mysql://db --builtin-persistence state", "sqlite:PATH"),
     ("--store sqlite:", "sqlite:"),
     ("--remember-store /ids --builtin-remember true", "use file:DIRECTORY or memory"),
-    ("--builtin-keep-events=-2", "number -1.."),
+    ("--builtin-keep-events=-2", "-2 is out of range; use number -1.."),
     ("--builtin-persistence event", 'did you mean "events"'),
     ("--store-connections 1", "number 2..64"),
 ])
