@@ -62,6 +62,13 @@ std::string EventPosition::text(EntityTag entity) const {
 
 Result<EventsRequest> parse_events_request(const WatchRequest& watch, std::string_view id) {
   constexpr std::uint32_t kUsualPage = 100;
+  if (!watch.names_entity_type()) {
+    std::string scratch;
+    return Status(Errc::invalid_argument,
+                  "'" + std::string(clean_text(watch.type, scratch)) +
+                      "' is no entity type, so it has no events; give a name that is not empty and "
+                      "does not start with $");
+  }
   EventsRequest request{.follows = watch.method == kFollow,
                         .entity = EntityTag::of(watch.type, id)};
   std::uint64_t limit = request.follows ? EventsRequest::kLimitMax : kUsualPage;

@@ -46,9 +46,10 @@ std::optional<WatchRequest> parse_watch_request(std::string_view payload) {
     if (!in.take_nil()) request.payload = in.bytes(kWatchedBytesMax);
     if (!in.take_nil()) request.cursor = in.bytes(kWatchCursorBytesMax);
   });
-  const bool reserved =
-      request.type.starts_with('$') || (request.method.starts_with('$') && !request.reads_events());
-  return in.ok() && !request.type.empty() && !reserved ? std::optional(request) : std::nullopt;
+  // A request for events has an error of its own for a wrong type.
+  const bool fits =
+      request.reads_events() || (request.names_entity_type() && !request.method.starts_with('$'));
+  return in.ok() && fits ? std::optional(request) : std::nullopt;
 }
 
 std::optional<WatchAnswer> parse_watch_answer(std::string_view payload) {

@@ -21,6 +21,7 @@ inline constexpr std::size_t kWatchedBytesMax = kPayloadBytesMax - 512;
 
 struct WatchRequest {
   [[nodiscard]] bool reads_events() const { return method == kFollow || method == kHistory; }
+  [[nodiscard]] bool names_entity_type() const { return !type.empty() && !type.starts_with('$'); }
 
   std::string_view type, method, payload;
   std::string_view cursor{};  // empty: none

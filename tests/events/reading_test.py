@@ -130,6 +130,13 @@ def test_a_type_without_events_says_so(node):
         node.client.entity("rooom", "a").follow().next(TIMEOUT)
 
 
+@pytest.mark.parametrize("type_name", ["", "$node"])
+def test_a_name_that_is_no_type_is_refused_as_such(node, type_name):
+    done = node.ctl("events", type_name, "a", "--follow")
+    assert done.returncode != 0
+    assert f"'{type_name}' is no entity type, so it has no events" in done.stderr
+
+
 def test_the_command_follows_past_an_event_that_it_cannot_decode(node):
     @shardbus.define("deep", shards=1)
     class Deep:
