@@ -17,6 +17,18 @@ def fixture_store(request, tmp_path_factory):
     return request.getfixturevalue("postgres").new_database()
 
 
+@pytest.fixture(name="new_store")
+def fixture_new_store(request, tmp_path_factory):
+    """Gives the URL of an empty database of that kind."""
+
+    def create(database):
+        if database == "sqlite":
+            return f"sqlite:{tmp_path_factory.mktemp('events')}/db"
+        return request.getfixturevalue("postgres").new_database()
+
+    return create
+
+
 @pytest.fixture(name="pair")
 def fixture_pair(postgres, monkeypatch):
     monkeypatch.setenv("PGPASSWORD", postgres.password)

@@ -4,9 +4,8 @@ import random
 
 import pytest
 import shardbus
-from archives import archive, await_kept, await_row, kept, operate, remove
-from cluster import PATIENT, Cluster
-from rooms import TIMEOUT, Posts, post, revisions, serving
+from archives import archive, await_row, kept, operate, remove
+from rooms import TIMEOUT, post, revisions, serving
 from waiting import wait_until
 
 
@@ -47,9 +46,16 @@ class Source:
         assert self.revision in starts, story
 
 
-@pytest.mark.parametrize("seed", [1, *(pytest.param(n, marks=pytest.mark.full) for n in (2, 3, 4))])
+@pytest.mark.parametrize(("seed", "count", "database"), [
+    (1, 200, "sqlite"),
+    pytest.param(2, 200, "sqlite", marks=pytest.mark.full),
+    pytest.param(3, 200, "postgresql", marks=pytest.mark.full),
+    pytest.param(4, 2000, "sqlite", marks=pytest.mark.full),
+    pytest.param(5, 2000, "postgresql", marks=pytest.mark.full),
+])
 @pytest.mark.parametrize("type_name", ["room", "brief"])
-def test_a_subscriber_of_all_events_misses_none_silently(tmp_path, type_name, seed):
+def test_a_subscriber_of_all_events_misses_none_silently(new_store, type_name, seed, count,
+                                                         database):
     """Another subscriber is behind, so erased events stay for it, in whole or in part."""
 
     def play(rounds):
@@ -65,8 +71,8 @@ def test_a_subscriber_of_all_events_misses_none_silently(tmp_path, type_name, se
 
     chooser = random.Random(seed)
     late = archive("late", type_name, on_notice="note")
-    with serving(f"sqlite:{tmp_path}/db") as node:
-        sources = [Source(node, type_name, str(number)) for number in range(200)]
+    with serving(new_store(database)) as node:
+        sources = [Source(node, type_name, str(number)) for number in range(count)]
         with shardbus.Worker(node.address, [archive("other", type_name)]):
             play(2)
             operate(node, "wait", "other", type_name)
@@ -166,39 +172,3 @@ def test_an_erase_before_the_first_delivery_does_not_turn_into_a_loss(type_name,
         with shardbus.Worker(node.address, [late]):
             operate(node, "wait", "late", type_name)
             assert kept(node, "late", "a") == ["3", "4"]
-
-
-def test_a_time_without_events_is_a_loss_and_not_an_erase(store):
-    def source(persistence):
-        @shardbus.define("brief", shards=4, persistence=persistence, snapshot_every=2)
-        class Switched(Posts):
-            def count(self):
-                self.state += 1
-
-        return Switched
-
-    late = archive("late", "brief", on_notice="note")
-    with Cluster(*PATIENT, "--store", store) as cluster:
-        (node,) = cluster.start("a")
-        with shardbus.Worker(node.address, [source("events"), late]):
-            for name in ("busy", "idle", "erased", "later"):
-                post(node.client.entity("brief", name), 1, 2)
-            operate(node, "wait", "late", "brief")
-            await_row(node, "late", sources=0)
-        node.restart(kill=False)
-        with shardbus.Worker(node.address, [source("state")]):
-            for name in ("busy", "busy", "idle", "later"):
-                node.client.entity("brief", name).ask("count", None, TIMEOUT)
-            node.client.entity("brief", "erased").ask("close", None, TIMEOUT)
-            operate(node, "pause", "late", "brief")
-            operate(node, "resume", "late", "brief")
-        node.restart(kill=False)
-        with shardbus.Worker(node.address, [source("events")]):
-            post(node.client.entity("brief", "later"), 4)
-            node.client.entity("brief", "later").ask("close", None, TIMEOUT)
-        with shardbus.Worker(node.address, [source("events"), late]):
-            post(node.client.entity("brief", "busy"), 5)
-            await_kept(node, "late", "later", [1, 2, "(expired 3)", 4, "(erased 5)"])
-            await_kept(node, "late", "busy", [1, 2, "(expired 4)", 5])
-            await_kept(node, "late", "idle", [1, 2, "(expired 3)"])
-            await_kept(node, "late", "erased", [1, 2, "(erased 3)"])

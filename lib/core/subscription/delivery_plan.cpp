@@ -60,6 +60,8 @@ class Planner {
     // A replay passes over what is trimmed, so a loss has to be accepted before it.
     const bool lacks_events = !has_own && last_missing() > last_kept();
     if (lacks_events && has_only_remains()) return pass_remains();
+    if (lacks_events && has_erase_among_states())
+      return jump(in_hole(source_.mark.erased), "erased");
     if (lacks_events && may_be_trimmed()) return expire();
     if (replays) return begin_rewind();
     if (last_missing() == reached_) return continue_at_next();
@@ -71,7 +73,8 @@ class Planner {
   // type stored states, and a read from its start finds its end.
   Plan pass_hole() {
     const Mark& mark = source_.mark;
-    if (reached_ < (reached_ < mark.intact ? mark.prior_erase : mark.erased))
+    if (reached_ < (reached_ < mark.intact ? mark.prior_erase : mark.erased) &&
+        !mark.may_be_state(reached_ + 1, reached_ + 1))
       return jump(in_hole(reached_ + 1), "erased");
     progress_.is_before_hole = true;
     return {};
@@ -120,9 +123,17 @@ class Planner {
   [[nodiscard]] bool may_be_trimmed() const {
     const Mark& mark = source_.mark;
     if (last_missing() == mark.prior_erase) return false;
+    if (last_missing() != mark.erased && mark.may_be_state(reached_ + 1, last_missing()))
+      return true;
     const bool has_snapshot = slice_.has_state && mark.erased != mark.intact;
     return (reached_ < mark.intact && (mark.trimmed || has_snapshot)) ||
            last_missing() > std::max(mark.intact, mark.erased);
+  }
+  // A receiver that must forget an erased source is told so before it hears of the later states.
+  [[nodiscard]] bool has_erase_among_states() const {
+    const Mark& mark = source_.mark;
+    return mark.intact <= reached_ && reached_ < mark.erased && mark.erased < last_missing() &&
+           mark.may_be_state(mark.erased, last_missing());
   }
   // The events after the missing ones were erased before the mark, and stay only for another
   // subscription. The receiver must not take them for a whole history.

@@ -1,5 +1,9 @@
 #include "core/subscription/positions.hpp"
 
+#include <array>
+#include <span>
+#include <utility>
+
 #include "wire/fields.hpp"
 #include "wire/headers.hpp"
 #include "wire/workforce_codec.hpp"
@@ -138,10 +142,13 @@ std::optional<Mark> Mark::decode(std::int64_t due_ms, std::string_view payload) 
   mark.overflowed = in.boolean();
   if (!in.take_nil()) mark.failure = read_failure(in);
   mark.erased = in.uint();
-  if (items > kMarkItems) {
-    mark.prior_erase = in.uint();
-    in.skip(items - kMarkItems - 1);
+  std::uint32_t left = items - kMarkItems;
+  for (std::uint64_t* const field : {&mark.prior_erase, &mark.first_state, &mark.last_state}) {
+    if (left == 0) break;
+    *field = in.uint();
+    --left;
   }
+  in.skip(left);
   return in.ok() ? std::optional(std::move(mark)) : std::nullopt;
 }
 
@@ -155,7 +162,9 @@ store::Reminder Mark::row() const {
       first_due(number) + std::clamp<std::int64_t>(since_ms, 0, kTimesPerSubscription - 1), 0,
       "$backlog"};
   wire::Writer out(stored.payload);
-  out.array(prior_erase == 0 ? kMarkItems : kMarkItems + 1);
+  const std::array optional{prior_erase, first_state, last_state};
+  const std::uint32_t used = first_state != 0 ? 3 : prior_erase != 0 ? 1 : 0;
+  out.array(kMarkItems + used);
   out.uint(kRowFormat);
   out.str(receiver);
   out.uint(acknowledged);
@@ -165,7 +174,7 @@ store::Reminder Mark::row() const {
   out.boolean(overflowed);
   failure ? write_failure(out, *failure) : out.nil();
   out.uint(erased);
-  if (prior_erase != 0) out.uint(prior_erase);
+  for (const std::uint64_t value : std::span(optional).first(used)) out.uint(value);
   return stored;
 }
 
@@ -184,6 +193,22 @@ bool Mark::note_trim(std::uint64_t wanted, std::uint64_t allowed) {
   trimmed = trimmed || allowed > 0;
   overflowed = overflowed || allowed > acknowledged;
   return before != std::tuple(trim_to, intact, trimmed, overflowed);
+}
+
+bool Mark::note_state(std::uint64_t revision) {
+  if (first_state != 0) return std::exchange(last_state, 0) != 0;
+  first_state = revision;
+  return true;
+}
+
+bool Mark::note_event(std::uint64_t revision) {
+  if (first_state == 0 || last_state != 0) return false;
+  last_state = revision - 1;
+  return true;
+}
+
+bool Mark::may_be_state(std::uint64_t lowest, std::uint64_t highest) const {
+  return first_state != 0 && first_state <= highest && (last_state == 0 || lowest <= last_state);
 }
 
 std::string Origin::name_for(std::string_view receiver_type, std::string_view receiver_id) {

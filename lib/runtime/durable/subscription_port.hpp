@@ -32,8 +32,10 @@ class SubscriptionPort {
   virtual void before_change(Record& record, bool erases) = 0;
   // Whether this node sends the events of that type to a receiver now.
   [[nodiscard]] virtual bool sends(const std::string& source) const = 0;
-  // The next three are for a record with positions. This one returns how far its events may be
-  // trimmed now, and trims the rest once they are delivered.
+  // The next four are for a record with positions. This one is called before its revision grows by
+  // a state or a patch, which is neither an event nor an erase.
+  virtual void before_state(Record& record) = 0;
+  // Returns how far its events may be trimmed now, and trims the rest once they are delivered.
   virtual std::uint64_t trim_limit(Record& record, std::uint64_t wanted) = 0;
   virtual void on_purged(Record& record) = 0;
   virtual void on_committed(Record& record) = 0;

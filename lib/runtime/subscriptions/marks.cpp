@@ -20,6 +20,18 @@ void Marks::before_change(Record& record, bool erases) {
     }
   }
   record.epoch = record.shard.epoch;
+  if (!record.positions) return;
+  for (auto& one : EntityPositions::of(record).marks) {
+    if (one.mark.note_event(record.stored.revision + 1))
+      put_row(parts_.table, record, one.mark.row());
+  }
+}
+
+void Marks::before_state(Record& record) {
+  for (auto& one : EntityPositions::of(record).marks) {
+    if (one.mark.note_state(record.stored.revision + 1))
+      put_row(parts_.table, record, one.mark.row());
+  }
 }
 
 // Once a sweep is over, a source without a mark has delivered everything.

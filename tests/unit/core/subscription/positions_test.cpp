@@ -31,6 +31,28 @@ TEST(StoredMark, HasATenthElementOnlyWithAPriorErase) {
   EXPECT_EQ(Mark::decode(mark.row().due_ms, bytes.substr(0, bytes.size() - 1)), std::nullopt);
 }
 
+TEST(StoredMark, HasTheRevisionsOfStatesOnlyOnceOneIsWritten) {
+  Mark mark{"r", 1, 1000, 2, 3, 4};
+  const auto expect_stored_with = [&mark](char first, char last) {
+    const std::string bytes =
+        std::string("\x9c\x01\xa1r\x02\x03\x04\xc2\xc2\xc0\0\0", 12) + first + last;
+    EXPECT_EQ(mark.row().payload, bytes);
+    EXPECT_EQ(Mark::decode(mark.row().due_ms, bytes), mark);
+  };
+  EXPECT_FALSE(mark.note_event(4));
+  EXPECT_TRUE(mark.note_state(5));
+  EXPECT_FALSE(mark.note_state(6));
+  expect_stored_with(5, 0);
+  EXPECT_TRUE(mark.note_event(7));
+  EXPECT_FALSE(mark.note_event(8));
+  expect_stored_with(5, 6);
+  EXPECT_FALSE(mark.may_be_state(1, 4));
+  EXPECT_TRUE(mark.may_be_state(6, 7));
+  EXPECT_FALSE(mark.may_be_state(7, 9));
+  EXPECT_TRUE(mark.note_state(9));
+  EXPECT_TRUE(mark.may_be_state(7, 9));
+}
+
 TEST(StoredCursor, HasAHighWaterMarkOnlyWhileItRepeatsEvents) {
   using enum wire::EventPosition::Kind;
   const Cursor reached{{cursor, 9, 4, 5}, 6, 7};
