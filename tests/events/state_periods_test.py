@@ -26,13 +26,13 @@ def test_a_time_without_events_is_a_loss_and_not_an_erase(store):
     with Cluster(*PATIENT, "--store", store) as cluster:
         (node,) = cluster.start("a")
         with shardbus.Worker(node.address, [switched("events"), late]):
-            for name in ("busy", "idle", "erased", "later"):
+            for name in ("busy", "idle", "erased", "later", "ended"):
                 post(node.client.entity("brief", name), 1, 2)
             operate(node, "wait", "late", "brief")
             await_row(node, "late", sources=0)
         node.restart(kill=False)
         with shardbus.Worker(node.address, [switched("state")]):
-            for name in ("busy", "busy", "idle", "later"):
+            for name in ("busy", "busy", "idle", "later", "ended"):
                 node.client.entity("brief", name).ask("count", None, TIMEOUT)
             node.client.entity("brief", "erased").ask("close", None, TIMEOUT)
             operate(node, "pause", "late", "brief")
@@ -40,13 +40,16 @@ def test_a_time_without_events_is_a_loss_and_not_an_erase(store):
         node.restart(kill=False)
         with shardbus.Worker(node.address, [switched("events")]):
             post(node.client.entity("brief", "later"), 4)
-            node.client.entity("brief", "later").ask("close", None, TIMEOUT)
+            for name in ("later", "ended"):
+                node.client.entity("brief", name).ask("close", None, TIMEOUT)
         with shardbus.Worker(node.address, [switched("events"), late]):
             post(node.client.entity("brief", "busy"), 5)
             await_kept(node, "late", "later", [1, 2, "(expired 3)", 4, "(erased 5)"])
             await_kept(node, "late", "busy", [1, 2, "(expired 4)", 5])
             await_kept(node, "late", "idle", [1, 2, "(expired 3)"])
             await_kept(node, "late", "erased", [1, 2, "(erased 3)"])
+            operate(node, "wait", "late", "brief")
+            assert kept(node, "late", "ended") == ["1", "2", "(expired 3)", "(erased 4)"]
 
 
 def subscribers():
@@ -92,8 +95,8 @@ def test_an_erase_does_not_hide_that_time(tmp_path, new_store, fresh, database):
     expected = {
         "before": [3, "(expired 4)"],
         "later": [1, "(expired 3)", 4, "(erased 5)"],
-        "during": [1, "(erased 3)"],
-        "reused": [1, "(erased 3)", "(expired 4)", 5],
+        "during": [1, "(expired 2)", "(erased 3)"],
+        "reused": [1, "(expired 2)", "(erased 3)", "(expired 4)", 5],
         "around": [1, "(erased 2)", "(expired 3)", 4, "(erased 5)"],
         "twice": [1, "(expired 2)", 3, "(erased 4)", 5, "(erased 6)"],
     }
@@ -106,5 +109,5 @@ def test_an_erase_does_not_hide_that_time(tmp_path, new_store, fresh, database):
             operate(node, "wait", "late", "brief")
             found = {name: kept(node, "late", name) for name in expected}
             assert found == {name: list(map(str, items)) for name, items in expected.items()}
-            await_row(node, "strict", parked=5, sources=5)
+            await_row(node, "strict", parked=6, sources=6)
             assert kept(node, "strict", "later") == ["1"]

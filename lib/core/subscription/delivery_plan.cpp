@@ -60,8 +60,6 @@ class Planner {
     // A replay passes over what is trimmed, so a loss has to be accepted before it.
     const bool lacks_events = !has_own && last_missing() > last_kept();
     if (lacks_events && has_only_remains()) return pass_remains();
-    if (lacks_events && has_erase_among_states())
-      return jump(in_hole(source_.mark.erased), "erased");
     if (lacks_events && may_be_trimmed()) return expire();
     if (replays) return begin_rewind();
     if (last_missing() == reached_) return continue_at_next();
@@ -123,17 +121,11 @@ class Planner {
   [[nodiscard]] bool may_be_trimmed() const {
     const Mark& mark = source_.mark;
     if (last_missing() == mark.prior_erase) return false;
-    if (last_missing() != mark.erased && mark.may_be_state(reached_ + 1, last_missing()))
+    if (mark.may_be_state(reached_ + 1, last_missing() - (last_missing() == mark.erased ? 1 : 0)))
       return true;
     const bool has_snapshot = slice_.has_state && mark.erased != mark.intact;
     return (reached_ < mark.intact && (mark.trimmed || has_snapshot)) ||
            last_missing() > std::max(mark.intact, mark.erased);
-  }
-  // A receiver that must forget an erased source is told so before it hears of the later states.
-  [[nodiscard]] bool has_erase_among_states() const {
-    const Mark& mark = source_.mark;
-    return mark.intact <= reached_ && reached_ < mark.erased && mark.erased < last_missing() &&
-           mark.may_be_state(mark.erased, last_missing());
   }
   // The events after the missing ones were erased before the mark, and stay only for another
   // subscription. The receiver must not take them for a whole history.
@@ -261,12 +253,26 @@ class Planner {
 
   [[nodiscard]] bool has_had_events() const { return cursor_ != Cursor() || has_final_origin(); }
 
+  // The first missing revision that the mark knows as an erase, if the receiver may have to forget
+  // something then.
+  [[nodiscard]] std::optional<std::uint64_t> missing_erase() const {
+    if (spec_.on_notice.empty() || !has_had_events()) return std::nullopt;
+    for (const std::uint64_t erase : {source_.mark.prior_erase, source_.mark.erased}) {
+      if (reached_ < erase && erase <= last_missing()) return erase;
+    }
+    return std::nullopt;
+  }
+
+  // A loss ends before such an erase, which has a notice of its own.
   [[nodiscard]] Plan expire() const {
+    const std::optional<std::uint64_t> erase = missing_erase();
+    if (erase == reached_ + 1) return jump(in_hole(*erase), "erased");
+    const std::uint64_t last = erase ? *erase - 1 : last_missing();
     const bool oldest_accepts_it = !has_had_events() && spec_.after == After::zero;
     return jump(
-        in_hole(last_missing()), "expired",
+        in_hole(last), "expired",
         {Errc::history_expired,
-         "the revisions " + std::to_string(reached_ + 1) + " to " + std::to_string(last_missing()) +
+         "the revisions " + std::to_string(reached_ + 1) + " to " + std::to_string(last) +
              " were trimmed or erased; skip the notice `expired`, " +
              (oldest_accepts_it ? "subscribe after `oldest`, " : "") + "or handle notices"});
   }

@@ -208,7 +208,8 @@ bool Mark::note_event(std::uint64_t revision) {
 }
 
 bool Mark::may_be_state(std::uint64_t lowest, std::uint64_t highest) const {
-  return first_state != 0 && first_state <= highest && (last_state == 0 || lowest <= last_state);
+  const std::uint64_t last = last_state == 0 ? highest : std::min(highest, last_state);
+  return first_state != 0 && std::max(lowest, first_state) <= last;
 }
 
 std::string Origin::name_for(std::string_view receiver_type, std::string_view receiver_id) {

@@ -234,6 +234,21 @@ TEST(SubscriptionMark, ALaterEraseDoesNotExplainAHoleFromBeforeTheMark) {
   EXPECT_EQ(plan({next}).notice, "expired");
 }
 
+TEST(SubscriptionMark, ALossDoesNotHideAKnownErase) {
+  const auto jump_from = [](std::uint64_t reached, const char* on_notice) {
+    const Subscription subscription{.spec = {.on_notice = on_notice}};
+    const Mark mark{.intact = 6, .trimmed = true, .erased = 7, .prior_erase = 4};
+    Progress progress{{{.revision = reached}}, true};
+    const Plan plan = plan_delivery({subscription, mark, 7}, progress, {});
+    return std::string(plan.notice) + " " + std::to_string(plan.to.at.revision);
+  };
+  EXPECT_EQ(jump_from(1, "note"), "expired 3");
+  EXPECT_EQ(jump_from(3, "note"), "erased 4");
+  EXPECT_EQ(jump_from(4, "note"), "expired 6");
+  EXPECT_EQ(jump_from(6, "note"), "erased 7");
+  EXPECT_EQ(jump_from(1, ""), "expired 7");
+}
+
 TEST(SubscriptionMark, ASnapshotThatItHasMissedMayHaveTrimmed) {
   Progress progress{{{.revision = 3}}, true};
   const Mark mark{.intact = 8};
