@@ -254,9 +254,9 @@ class Planner {
   [[nodiscard]] bool has_had_events() const { return cursor_ != Cursor() || has_final_origin(); }
 
   // The first missing revision that the mark knows as an erase, if the receiver may have to forget
-  // something then.
+  // something then. One that begins again, as in a replay, has forgotten it already.
   [[nodiscard]] std::optional<std::uint64_t> missing_erase() const {
-    if (spec_.on_notice.empty() || !has_had_events()) return std::nullopt;
+    if (spec_.on_notice.empty() || !cursor_.has_begun()) return std::nullopt;
     for (const std::uint64_t erase : {source_.mark.prior_erase, source_.mark.erased}) {
       if (reached_ < erase && erase <= last_missing()) return erase;
     }
