@@ -86,6 +86,8 @@ shardbus_seeds(heir_of_losers --downing lease-majority --seed 1056828623 --seeds
 
 # In this one a member has missed the admission of the only other survivor.
 shardbus_seeds(survivor_unknown --durable --splits --seed 5184 --seeds 1)
+# In this one that survivor is still joining.
+shardbus_seeds(survivor_joining --sticky-workers --worker-slots --seed 870636986242 --seeds 1)
 
 # In this one a node is removed during its stop, and its next owners have died.
 shardbus_seeds(removed_while_stopping --seed 101371458 --seeds 1)

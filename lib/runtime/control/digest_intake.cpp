@@ -45,19 +45,28 @@ void DigestIntake::accept(const Digest& digest) {
     return;
   }
   liveness_.heard(digest.from.key);
-  // A member whose set is from before our admission does not listen to us, and all whom it knows
-  // may have died.
-  if (digest.set.stamp < roster_.set().stamp) {
-    const Member* const self = find_member(roster_.set(), context_.self);
-    if (self != nullptr && self->state != MemberState::joining &&
-        digest.set.stamp.number < self->age)
-      gossip_.answer(digest.from.key);
-  }
+  if (has_missed_admission(digest)) gossip_.answer(digest.from.key);
   for (const NodeKey key : digest.dead) deaths_.believe(key, "told by a member");
   if (outbox_.stopped()) return;
   leadership_.feed();
   leadership_.see_digest(digest, [this](NodeKey to) { gossip_.answer(to); });
   replica_.compare(digest);
+}
+
+// Such a member does not listen to this node, and all whom it knows may have died. During a join
+// every member is behind for a moment, so a joiner leaves that to its coordinator while it has one.
+bool DigestIntake::has_missed_admission(const Digest& digest) const {
+  const MemberSet& set = roster_.set();
+  if (digest.set.stamp >= set.stamp) return false;
+  const NodeKey coordinator = leadership_.election().coordinator();
+  const bool is_led = coordinator != kNoNode &&
+                      (coordinator == context_.self
+                           ? leadership_.deciding()
+                           : liveness_.detector().reach(coordinator) == failure::Reach::reachable);
+  if (!is_led) return !liveness_.is_counted_by(digest.from.key);
+  const Member* const self = find_member(set, context_.self);
+  return self != nullptr && self->state != MemberState::joining &&
+         digest.set.stamp.number < self->age;
 }
 
 void DigestIntake::on_linked(NodeKey from, const Digest& digest) {

@@ -26,6 +26,7 @@ class DigestIntake {
   void on_linked_after_stop(NodeKey from, const Digest& digest);
 
  private:
+  [[nodiscard]] bool has_missed_admission(const Digest& digest) const;
   void note_peer(const Digest& digest);
   bool known_cluster(const Digest& digest);
   bool check_identity(const Digest& digest);

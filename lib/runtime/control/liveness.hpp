@@ -38,6 +38,8 @@ class Liveness {
   void presume(const KeySet& gone);
   // How long ago this node itself has heard the member; the maximum if it never has.
   [[nodiscard]] Duration silence_of(NodeKey member) const;
+  // Whether the last list that is known of the member has this node in it.
+  [[nodiscard]] bool is_counted_by(NodeKey member) const { return contains(counted_by_, member); }
   [[nodiscard]] KeySet staying() const;
   [[nodiscard]] ClusterSide heard_side() const;
   [[nodiscard]] ClusterSide possible_side() const;
