@@ -11,6 +11,7 @@ namespace {
 using After = SubscriptionSpec::After;
 using Check = Progress::Check;
 using Position = wire::EventPosition;
+using Range = StatePeriods::Period;
 
 constexpr std::uint32_t kSearchPage = 32;
 
@@ -72,7 +73,7 @@ class Planner {
   Plan pass_hole() {
     const Mark& mark = source_.mark;
     if (reached_ < (reached_ < mark.intact ? mark.prior_erase : mark.erased) &&
-        !mark.may_be_state(reached_ + 1, reached_ + 1))
+        !mark.states.overlaps(reached_ + 1, reached_ + 1))
       return jump(in_hole(reached_ + 1), "erased");
     progress_.is_before_hole = true;
     return {};
@@ -121,7 +122,8 @@ class Planner {
   [[nodiscard]] bool may_be_trimmed() const {
     const Mark& mark = source_.mark;
     if (last_missing() == mark.prior_erase) return false;
-    if (mark.may_be_state(reached_ + 1, last_missing() - (last_missing() == mark.erased ? 1 : 0)))
+    if (mark.states.overlaps(reached_ + 1,
+                             last_missing() - (last_missing() == mark.erased ? 1 : 0)))
       return true;
     const bool has_snapshot = slice_.has_state && mark.erased != mark.intact;
     return (reached_ < mark.intact && (mark.trimmed || has_snapshot)) ||
@@ -253,21 +255,30 @@ class Planner {
 
   [[nodiscard]] bool has_had_events() const { return cursor_ != Cursor() || has_final_origin(); }
 
-  // The first missing revision that the mark knows as an erase, if the receiver may have to forget
+  // The first missing revisions that the mark knows as erases, if the receiver may have to forget
   // something then. One that begins again, as in a replay, has forgotten it already.
-  [[nodiscard]] std::optional<std::uint64_t> missing_erase() const {
+  [[nodiscard]] std::optional<Range> missing_erases() const {
     if (spec_.on_notice.empty() || !cursor_.has_begun()) return std::nullopt;
-    for (const std::uint64_t erase : {source_.mark.prior_erase, source_.mark.erased}) {
-      if (reached_ < erase && erase <= last_missing()) return erase;
-    }
+    const Mark& mark = source_.mark;
+    const auto is_missing = [this](std::uint64_t revision) {
+      return reached_ < revision && revision <= last_missing();
+    };
+    if (is_missing(mark.prior_erase)) return Range{mark.prior_erase, mark.prior_erase};
+    // The events after `intact` are spared, so what is missing there is a state or an erase. If
+    // 0.3.0 has trimmed some, they pass for erases, but only before a real one.
+    const std::uint64_t highest = std::min(mark.erased, last_missing());
+    const auto gap = mark.states.gap_after(std::max({reached_, mark.intact, mark.prior_erase}));
+    if (gap && gap->first <= highest)
+      return Range{gap->first, gap->last == 0 ? highest : std::min(gap->last, highest)};
+    if (is_missing(mark.erased)) return Range{mark.erased, mark.erased};
     return std::nullopt;
   }
 
-  // A loss ends before such an erase, which has a notice of its own.
+  // A loss ends before such erases, which have a notice of their own.
   [[nodiscard]] Plan expire() const {
-    const std::optional<std::uint64_t> erase = missing_erase();
-    if (erase == reached_ + 1) return jump(in_hole(*erase), "erased");
-    const std::uint64_t last = erase ? *erase - 1 : last_missing();
+    const std::optional<Range> erases = missing_erases();
+    if (erases && erases->first == reached_ + 1) return jump(in_hole(erases->last), "erased");
+    const std::uint64_t last = erases ? erases->first - 1 : last_missing();
     const bool oldest_accepts_it = !has_had_events() && spec_.after == After::zero;
     return jump(
         in_hole(last), "expired",

@@ -1,6 +1,5 @@
 #include "core/subscription/positions.hpp"
 
-#include <array>
 #include <span>
 #include <utility>
 
@@ -86,6 +85,26 @@ Failure read_failure(wire::Cursor& in) {
   return failure;
 }
 
+using Period = StatePeriods::Period;
+
+// The first period takes two elements. Any others follow in one array.
+void write_periods(wire::Writer& out, std::span<const Period> periods) {
+  for (std::size_t i = 0; i < periods.size(); ++i) {
+    if (i == 1) out.array(static_cast<std::uint32_t>(2 * (periods.size() - 1)));
+    out.uint(periods[i].first);
+    out.uint(periods[i].last);
+  }
+}
+
+StatePeriods read_periods(wire::Cursor& in, bool has_others) {
+  std::vector<Period> periods{Period{in.uint(), in.uint()}};
+  const std::uint32_t numbers = has_others ? in.array() : 0;
+  if (numbers % 2 != 0) in.fail();
+  for (std::uint32_t i = 0; i < numbers && in.ok(); i += 2)
+    periods.push_back({in.uint(), in.uint()});
+  return StatePeriods(std::move(periods));
+}
+
 }  // namespace
 
 std::optional<Cursor> Cursor::decode(std::string_view bytes) {
@@ -142,13 +161,10 @@ std::optional<Mark> Mark::decode(std::int64_t due_ms, std::string_view payload) 
   mark.overflowed = in.boolean();
   if (!in.take_nil()) mark.failure = read_failure(in);
   mark.erased = in.uint();
-  std::uint32_t left = items - kMarkItems;
-  for (std::uint64_t* const field : {&mark.prior_erase, &mark.first_state, &mark.last_state}) {
-    if (left == 0) break;
-    *field = in.uint();
-    --left;
-  }
-  in.skip(left);
+  const std::uint32_t optional = items - kMarkItems;
+  if (optional >= 1) mark.prior_erase = in.uint();
+  if (optional >= 2) mark.states = read_periods(in, optional > 3);
+  in.skip(optional - std::min(optional, 4U));
   return in.ok() ? std::optional(std::move(mark)) : std::nullopt;
 }
 
@@ -162,8 +178,10 @@ store::Reminder Mark::row() const {
       first_due(number) + std::clamp<std::int64_t>(since_ms, 0, kTimesPerSubscription - 1), 0,
       "$backlog"};
   wire::Writer out(stored.payload);
-  const std::array optional{prior_erase, first_state, last_state};
-  const std::uint32_t used = first_state != 0 ? 3 : prior_erase != 0 ? 1 : 0;
+  const std::size_t periods = states.all().size();
+  const std::uint32_t without_periods = prior_erase != 0 ? 1 : 0;
+  const std::uint32_t with_periods = periods == 1 ? 3 : 4;
+  const std::uint32_t used = periods == 0 ? without_periods : with_periods;
   out.array(kMarkItems + used);
   out.uint(kRowFormat);
   out.str(receiver);
@@ -174,7 +192,8 @@ store::Reminder Mark::row() const {
   out.boolean(overflowed);
   failure ? write_failure(out, *failure) : out.nil();
   out.uint(erased);
-  for (const std::uint64_t value : std::span(optional).first(used)) out.uint(value);
+  if (used > 0) out.uint(prior_erase);
+  if (periods > 0) write_periods(out, states.all());
   return stored;
 }
 
@@ -193,23 +212,6 @@ bool Mark::note_trim(std::uint64_t wanted, std::uint64_t allowed) {
   trimmed = trimmed || allowed > 0;
   overflowed = overflowed || allowed > acknowledged;
   return before != std::tuple(trim_to, intact, trimmed, overflowed);
-}
-
-bool Mark::note_state(std::uint64_t revision) {
-  if (first_state != 0) return std::exchange(last_state, 0) != 0;
-  first_state = revision;
-  return true;
-}
-
-bool Mark::note_event(std::uint64_t revision) {
-  if (first_state == 0 || last_state != 0) return false;
-  last_state = revision - 1;
-  return true;
-}
-
-bool Mark::may_be_state(std::uint64_t lowest, std::uint64_t highest) const {
-  const std::uint64_t last = last_state == 0 ? highest : std::min(highest, last_state);
-  return first_state != 0 && std::max(lowest, first_state) <= last;
 }
 
 std::string Origin::name_for(std::string_view receiver_type, std::string_view receiver_id) {

@@ -4,6 +4,7 @@
 
 #include "base/model/subscription.hpp"
 #include "base/model/worker_deaths.hpp"
+#include "core/subscription/state_periods.hpp"
 #include "wire/events_codec.hpp"
 
 namespace shardbus::subscription {
@@ -65,12 +66,6 @@ struct Mark {
   [[nodiscard]] std::uint64_t trim_limit(std::uint64_t wanted, std::int64_t now_ms) const;
   // Returns whether the mark has changed.
   bool note_trim(std::uint64_t wanted, std::uint64_t allowed);
-  // `revision` is about to be written, as a state or else as an event or an erase. Both return
-  // whether the mark has changed, which it does only when the type's persistence has.
-  bool note_state(std::uint64_t revision);
-  bool note_event(std::uint64_t revision);
-  // Whether one of these revisions may have been written while the type stored states.
-  [[nodiscard]] bool may_be_state(std::uint64_t lowest, std::uint64_t highest) const;
   [[nodiscard]] std::uint64_t last_erase() const { return std::max(erased, prior_erase); }
   friend bool operator==(const Mark&, const Mark&) = default;
 
@@ -86,8 +81,7 @@ struct Mark {
   std::uint64_t erased = 0;  // of the last erase or purge under this mark, or just before it
   // Of the last known erase before the mark, or of a purge under it. 0 if there is none.
   std::uint64_t prior_erase = 0;
-  std::uint64_t first_state = 0;  // the first revision under this mark that stored a state, or 0
-  std::uint64_t last_state = 0;   // 0 until the source writes events again
+  StatePeriods states{};  // that were written under this mark
 };
 
 // After which revision a receiver began. When it begins again, this tells a loss from what it never

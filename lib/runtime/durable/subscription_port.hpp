@@ -32,9 +32,9 @@ class SubscriptionPort {
   virtual void before_change(Record& record, bool erases) = 0;
   // Whether this node sends the events of that type to a receiver now.
   [[nodiscard]] virtual bool sends(const std::string& source) const = 0;
-  // The next four are for a record with positions. This one is called before its revision grows by
-  // a state or a patch, which is neither an event nor an erase.
-  virtual void before_state(Record& record) = 0;
+  // The next four are for a record with positions. This one is called before its revision grows
+  // while its type stores states: by a state, a patch or an erase.
+  virtual void before_state(Record& record, bool erases) = 0;
   // Returns how far its events may be trimmed now, and trims the rest once they are delivered.
   virtual std::uint64_t trim_limit(Record& record, std::uint64_t wanted) = 0;
   virtual void on_purged(Record& record) = 0;

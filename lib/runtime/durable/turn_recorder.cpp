@@ -348,9 +348,9 @@ void TurnRecorder::write_entity(Record& record, Changes& changes) {
   }
   if (behaviour.persistence == Persistence::events && (changes.erase || !changes.events.empty()))
     parts_.table.subscriptions().before_change(record, changes.erase);
-  if (record.positions && behaviour.persistence == Persistence::state && !changes.erase &&
-      (changes.state || !changes.events.empty()))
-    parts_.table.subscriptions().before_state(record);
+  if (record.positions && behaviour.persistence == Persistence::state &&
+      (changes.erase || changes.state || !changes.events.empty()))
+    parts_.table.subscriptions().before_state(record, changes.erase);
   store::EntityWrite& write = parts_.table.write(record, 0);
   UsageShare& usage = record.shard.open->usage;
   for (std::string& event : changes.events) {

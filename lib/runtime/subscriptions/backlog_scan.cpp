@@ -26,9 +26,11 @@ void BacklogScan::step() {
     grants_ = parts_.leases.grants();
     next_ = subscription.removed ? kNever : now + kScanPeriod;
     spent_ = {};
-    if (std::ranges::count(parts_.source_shards(subscription.source), database_,
-                           &DurableShard::database) == 0)
-      return;
+    // A type that now stores states may still have marks, which spare its former events.
+    const std::vector<DurableShard*> shards = subscription.removed
+                                                  ? parts_.served_shards(subscription.source)
+                                                  : parts_.source_shards(subscription.source);
+    if (std::ranges::count(shards, database_, &DurableShard::database) == 0) return;
     begin(subscription.number);
   }
   reading_ = true;

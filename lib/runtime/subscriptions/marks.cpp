@@ -22,14 +22,16 @@ void Marks::before_change(Record& record, bool erases) {
   record.epoch = record.shard.epoch;
   if (!record.positions) return;
   for (auto& one : EntityPositions::of(record).marks) {
-    if (one.mark.note_event(record.stored.revision + 1))
+    if (one.mark.states.note_other(record.stored.revision + 1))
       put_row(parts_.table, record, one.mark.row());
   }
 }
 
-void Marks::before_state(Record& record) {
+void Marks::before_state(Record& record, bool erases) {
+  const std::uint64_t revision = record.stored.revision + 1;
   for (auto& one : EntityPositions::of(record).marks) {
-    if (one.mark.note_state(record.stored.revision + 1))
+    StatePeriods& states = one.mark.states;
+    if (erases ? states.note_other(revision) : states.note_state(revision))
       put_row(parts_.table, record, one.mark.row());
   }
 }

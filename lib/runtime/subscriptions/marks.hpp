@@ -28,7 +28,7 @@ class Marks {
 
   // See SubscriptionPort.
   void before_change(Record& record, bool erases);
-  void before_state(Record& record);
+  void before_state(Record& record, bool erases);
   std::uint64_t trim_limit(Record& record, std::uint64_t wanted);
   void on_purged(Record& record);
 

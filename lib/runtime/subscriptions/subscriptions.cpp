@@ -49,7 +49,7 @@ class NodeSubscriptions final : public runtime::Subscriptions {
   }
 
   void before_change(Record& record, bool erases) override { marks_.before_change(record, erases); }
-  void before_state(Record& record) override { marks_.before_state(record); }
+  void before_state(Record& record, bool erases) override { marks_.before_state(record, erases); }
   [[nodiscard]] bool sends(const std::string& source) const override {
     return std::ranges::any_of(works_, [&source](const Work& work) {
       return work.flow && !work.flow->is_suspended() && work.flow->subscription().source == source;

@@ -39,18 +39,24 @@ TEST(StoredMark, HasTheRevisionsOfStatesOnlyOnceOneIsWritten) {
     EXPECT_EQ(mark.row().payload, bytes);
     EXPECT_EQ(Mark::decode(mark.row().due_ms, bytes), mark);
   };
-  EXPECT_FALSE(mark.note_event(4));
-  EXPECT_TRUE(mark.note_state(5));
-  EXPECT_FALSE(mark.note_state(6));
+  EXPECT_TRUE(mark.states.note_state(5));
   expect_stored_with(5, 0);
-  EXPECT_TRUE(mark.note_event(7));
-  EXPECT_FALSE(mark.note_event(8));
+  EXPECT_TRUE(mark.states.note_other(7));
   expect_stored_with(5, 6);
-  EXPECT_FALSE(mark.may_be_state(1, 4));
-  EXPECT_TRUE(mark.may_be_state(6, 7));
-  EXPECT_FALSE(mark.may_be_state(7, 9));
-  EXPECT_TRUE(mark.note_state(9));
-  EXPECT_TRUE(mark.may_be_state(7, 9));
+}
+
+TEST(StoredMark, HasItsLaterPeriodsOfStatesInOneArray) {
+  Mark mark{"r", 1, 1000, 2, 3, 4};
+  mark.states = StatePeriods({{5, 6}, {8, 9}, {11, 0}});
+  const std::string head("\x01\xa1r\x02\x03\x04\xc2\xc2\xc0\0\0\x05\x06", 13);
+  const std::string others("\x94\x08\x09\x0b\0", 5);
+  const auto decode = [&mark](const std::string& bytes) {
+    return Mark::decode(mark.row().due_ms, bytes);
+  };
+  EXPECT_EQ(mark.row().payload, "\x9d" + head + others);
+  EXPECT_EQ(decode("\x9d" + head + others), mark);
+  EXPECT_EQ(decode("\x9e" + head + others + "\xc0"), mark);  // from a later release
+  EXPECT_EQ(decode("\x9d" + head + "\x91\x08"), std::nullopt);
 }
 
 TEST(StoredCursor, HasAHighWaterMarkOnlyWhileItRepeatsEvents) {
