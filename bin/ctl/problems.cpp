@@ -97,10 +97,11 @@ Problems application_problems(const Json& report) {
                        " (see `shardbusctl workers --failures`)");
   }
   add_new_dead_letters(problems, report);
-  std::set<std::string> stuck, unreceived;
+  std::set<std::string> parked, sourceless, unreceived;
   for (const Json& row : report.value("subscriptions", Json::array())) {
     const std::string name = cell(row.at("receiver")) + " to " + cell(row.at("source"));
-    if (row.at("parked") != 0 || row.at("state") == "no_source") stuck.insert(name);
+    if (row.at("parked") != 0) parked.insert(name);
+    if (row.at("state") == "no_source") sourceless.insert(name);
     if (row.at("state") == "no_receiver" && row.at("sources") != 0) unreceived.insert(name);
   }
   if (!unreceived.empty()) {
@@ -108,9 +109,13 @@ Problems application_problems(const Json& report) {
         "Events wait for subscriptions that no running host declares: " + first_few(unreceived) +
         " (start one, or run `shardbusctl subscriptions remove`)");
   }
-  if (!stuck.empty()) {
-    problems.push_back("Subscriptions have parked sources, or no source type: " + first_few(stuck) +
+  if (!parked.empty()) {
+    problems.push_back("Subscriptions have parked sources: " + first_few(parked) +
                        " (see `shardbusctl subscriptions`)");
+  }
+  if (!sourceless.empty()) {
+    problems.push_back("No host stores events for these subscriptions: " + first_few(sourceless) +
+                       " (start a host of the source type)");
   }
   if (const Json& age = report.at("outbox_oldest_ms"); age.is_number() && age >= kOldOutboxMs) {
     problems.push_back("An outbox message has waited for " +

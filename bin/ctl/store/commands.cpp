@@ -49,6 +49,12 @@ void show_store_status(const Globals& globals, const StoreSource& source) {
   if (types && types->empty()) hint_at_cluster(globals, source);
 }
 
+// For an erased entity. `store_state` shows only the events after the erase.
+bool has_spared_events(StoreReader& reader, Json key) {
+  key.update({{"after", 0}, {"limit", 1}});
+  return !reader.query("store_events", key).empty();
+}
+
 void show_state(const Globals& globals, const StoreArguments& given) {
   Json entity = entity_key(given);
   StoreReader reader(globals, given.source);
@@ -57,6 +63,8 @@ void show_state(const Globals& globals, const StoreArguments& given) {
                       !entity["outbox"].empty() || !entity["reminders"].empty();
   if (!stored && entity["revision"] == 0) reader.warn_if_unknown(given.type);
   entity["stored"] = stored;
+  if (!stored && entity["revision"] != 0 && has_spared_events(reader, entity_key(given)))
+    entity["has_spared_events"] = true;
   print(globals, entity, &render_stored_entity);
   if (!stored) hint_at_cluster(globals, given.source);
   const Json& events = entity.at("events");

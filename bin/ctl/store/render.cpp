@@ -52,6 +52,10 @@ std::string render_backup(const Json& backup) {
 }
 
 std::string render_stored_entity(const Json& entity) {
+  if (entity.contains("has_spared_events")) {
+    return "this entity is erased, but its events are kept for a subscription until they are "
+           "delivered; `events TYPE ID` shows them, and `purge TYPE ID` deletes them now\n";
+  }
   if (entity.at("stored") == false) return "nothing is stored for this entity\n";
   std::string text;
   for (const char* name : {"type", "id", "revision", "epoch", "state_revision", "state_version"})

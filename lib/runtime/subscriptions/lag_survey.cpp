@@ -8,9 +8,14 @@ namespace {
 struct Lag {
   static constexpr std::size_t kFailuresMax = 20, kSourcesMax = 100'000;
 
-  void add(const BacklogRow& row, const std::string& receiver, bool lists_failures) {
+  void add(const BacklogRow& row, const std::string& receiver, bool lists_failures,
+           bool is_hindered) {
     const std::optional<Mark> mark = Mark::decode(row.due_ms, row.payload);
     if (mark && mark->receiver != receiver) return;  // its number is from before a restore
+    // A mark outlasts its last delivery for a moment, or until a pause ends.
+    if (is_hindered && mark && !mark->failure && row.revision > 0 &&
+        mark->acknowledged >= row.revision)
+      return;
     ++sources;
     if (!mark) return;
     events += row.revision - std::min(row.revision, mark->acknowledged);
@@ -75,8 +80,10 @@ void continue_survey(const std::shared_ptr<Survey>& survey, std::optional<Backlo
   if (!query) query = Mark::query(survey->left.back().source, survey->left.back().number);
   auto read = [survey, next = *query](const Result<std::vector<BacklogRow>>& rows) mutable {
     if (!rows) return survey->done(rows.error());
+    const Subscription& one = survey->left.back();
+    const bool is_hindered = !hindrance(survey->parts, survey->keeper, one).empty();
     for (const BacklogRow& row : *rows)
-      survey->lag.add(row, survey->left.back().receiver, survey->lists_failures);
+      survey->lag.add(row, one.receiver, survey->lists_failures, is_hindered);
     const bool more = next.continue_after(*rows);
     if (more && survey->lag.sources < Lag::kSourcesMax) return continue_survey(survey, next);
     write_lag(*survey, more);
