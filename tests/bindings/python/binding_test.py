@@ -13,6 +13,7 @@ import pytest
 import shardbus
 from fake_broker import FakeBroker
 from shardbus import ReplyPort as Port
+from shardbus.values.packing import unpack
 
 
 class Size(enum.Enum):
@@ -203,6 +204,11 @@ def test_the_result_is_that_of_a_direct_call(entity, method, payload, expected):
 def test_a_payload_that_does_not_fit_is_explained(entity, method, payload, text):
     with pytest.raises(shardbus.DecodeFailed, match=text):
         entity.ask(method, payload)
+
+
+def test_json_in_place_of_messagepack_is_explained():
+    with pytest.raises(shardbus.DecodeFailed, match="not one MessagePack value; pack it first"):
+        unpack(b'"json"')
 
 
 def test_a_type_error_inside_a_decorated_handler_is_a_handler_failure(entity):

@@ -196,6 +196,8 @@ def unpack(data: bytes) -> Any:
             return msgpack.unpackb(
                 data, raw=False, strict_map_key=False,
                 object_pairs_hook=lambda pairs: {_hashable(key): item for key, item in pairs})
+    except msgpack.ExtraData as error:
+        raise DecodeFailed("the data is not one MessagePack value; pack it first") from error
     except Exception as error:
         # msgpack's FormatError and StackError have no text.
         text = str(error) or "the data is not MessagePack, or is nested too deeply"
