@@ -115,7 +115,7 @@ Problems application_problems(const Json& report) {
   }
   if (!sourceless.empty()) {
     problems.push_back("No host stores events for these subscriptions: " + first_few(sourceless) +
-                       " (start a host of the source type)");
+                       " (start a host of the source type, and check that the type stores events)");
   }
   if (const Json& age = report.at("outbox_oldest_ms"); age.is_number() && age >= kOldOutboxMs) {
     problems.push_back("An outbox message has waited for " +

@@ -49,10 +49,13 @@ void show_store_status(const Globals& globals, const StoreSource& source) {
   if (types && types->empty()) hint_at_cluster(globals, source);
 }
 
-// For an erased entity. `store_state` shows only the events after the erase.
-bool has_spared_events(StoreReader& reader, Json key) {
+// `store_state` shows only the events after an erase. The id may have been written again since.
+bool has_spared_events(StoreReader& reader, Json key, const Json& entity) {
+  if (entity.at("has_state") == true || !entity.at("events").empty() || entity.at("revision") == 0)
+    return false;
   key.update({{"after", 0}, {"limit", 1}});
-  return !reader.query("store_events", key).empty();
+  const Json events = reader.query("store_events", key);
+  return !events.empty() && events.front().at("revision") <= entity.at("revision");
 }
 
 void show_state(const Globals& globals, const StoreArguments& given) {
@@ -63,8 +66,7 @@ void show_state(const Globals& globals, const StoreArguments& given) {
                       !entity["outbox"].empty() || !entity["reminders"].empty();
   if (!stored && entity["revision"] == 0) reader.warn_if_unknown(given.type);
   entity["stored"] = stored;
-  if (!stored && entity["revision"] != 0 && has_spared_events(reader, entity_key(given)))
-    entity["has_spared_events"] = true;
+  if (has_spared_events(reader, entity_key(given), entity)) entity["has_spared_events"] = true;
   print(globals, entity, &render_stored_entity);
   if (!stored) hint_at_cluster(globals, given.source);
   const Json& events = entity.at("events");

@@ -52,12 +52,14 @@ std::string render_backup(const Json& backup) {
 }
 
 std::string render_stored_entity(const Json& entity) {
-  if (entity.contains("has_spared_events")) {
-    return "this entity is erased, but its events are kept for a subscription until they are "
-           "delivered; `events TYPE ID` shows them, and `purge TYPE ID` deletes them now\n";
-  }
-  if (entity.at("stored") == false) return "nothing is stored for this entity\n";
   std::string text;
+  if (entity.contains("has_spared_events")) {
+    text =
+        "this entity is erased, but its events are kept for a subscription; `events TYPE ID` shows "
+        "them, and `purge TYPE ID` deletes them now\n";
+  }
+  if (entity.at("stored") == false)
+    return text.empty() ? "nothing is stored for this entity\n" : text;
   for (const char* name : {"type", "id", "revision", "epoch", "state_revision", "state_version"})
     text += field_line(name, cell(entity.at(name)));
   text += field_line("state", entity.at("has_state") == true
