@@ -1,5 +1,7 @@
 """Brokers with topics and both ports, and the plain sockets that connect to them."""
 
+import time
+
 import msgpack
 import zmq
 from cluster import PATIENT
@@ -49,13 +51,13 @@ class Subscriber:
         self.read_until(lambda: self.run)
 
     def read_until(self, condition):
-        heartbeats = 0
+        # Heartbeats keep the socket's own timeout from ever running out.
+        deadline = time.monotonic() + TIMEOUT
         while not condition():
             topic, cursor, body = self.socket.recv_multipart()
             if topic.startswith(b"$"):
                 self.run, self.count = cursor, msgpack.unpackb(body)
-                heartbeats += 1
-                assert heartbeats < TIMEOUT, f"{len(self.events)} events of {self.count}"
+                assert time.monotonic() < deadline, f"only {len(self.events)} events have arrived"
             else:
                 self.events.append((topic.decode(), cursor.decode(), msgpack.unpackb(body)))
 
