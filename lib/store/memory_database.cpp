@@ -317,12 +317,17 @@ std::vector<JournalSlice> MemoryDatabase::journals(const std::vector<JournalRang
 JournalSlice MemoryDatabase::journal(const JournalRange& range) const {
   const MemoryEntity& entity = entity_of(range.entity.type, range.entity.id);
   JournalSlice slice{entity.revision, entity.state.data != nullptr};
+  if (range.with_anchor) {
+    const auto row = entity.reminders.find(std::string(kAnchorName));
+    if (row != entity.reminders.end()) slice.anchor = row->second.row.payload;
+  }
   if (range.lowest > range.highest) return slice;
   auto low = entity.events.lower_bound(range.lowest);
   auto high = entity.events.upper_bound(range.highest);
   for (std::size_t bytes = 0; low != high && range.takes_more(slice.events.size(), bytes);)
     bytes += slice.events.emplace_back((range.backwards ? --high : low++)->second).data.size();
-  if (!range.needs_entity(slice.events)) return {.events = std::move(slice.events)};
+  if (!range.needs_entity(slice.events))
+    return {.events = std::move(slice.events), .anchor = slice.anchor};
   return slice;
 }
 

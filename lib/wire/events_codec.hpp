@@ -26,14 +26,15 @@ struct EventPosition {
   static EventPosition of(const store::Event& event) {
     return {Kind::cursor, event.revision, event.epoch, event.time_ms};
   }
-  // A cursor for a revision that has no stored event. It fits only a history that has none either.
-  static EventPosition of_missing(std::uint64_t revision) {
-    return {revision == 0 ? Kind::revision : Kind::cursor, revision};
+  // A cursor for a revision that has no stored event. The time is that of its core::Anchor.
+  static EventPosition of_missing(std::uint64_t revision, std::int64_t time_ms = 0) {
+    return {revision == 0 ? Kind::revision : Kind::cursor, revision, 0, time_ms};
   }
   // Errors: invalid_argument, history_changed (it is a cursor of another entity).
   static Result<EventPosition> parse(std::string_view text, EntityTag entity);
   [[nodiscard]] std::string text(EntityTag entity) const;
   [[nodiscard]] bool has_revision() const { return kind <= Kind::cursor; }
+  [[nodiscard]] bool lacks_event() const { return kind == Kind::cursor && epoch == 0; }
   friend bool operator==(const EventPosition&, const EventPosition&) = default;
 
   Kind kind = Kind::revision;

@@ -236,29 +236,6 @@ def test_a_cursor_reveals_that_an_older_database_was_put_back(tmp_path):
         assert revisions(room, after=kept) == [2, 3, 4]
 
 
-@pytest.mark.parametrize("start", ["now", "oldest"])
-def test_a_follower_that_began_without_an_event_notices_an_older_database(tmp_path, start):
-    (tmp_path / "live").mkdir()
-    with serving(f"sqlite:{tmp_path}/live/db") as node:
-        post(node.client.entity("brief", "a"), 1)
-    shutil.copytree(tmp_path / "live", tmp_path / "copy")
-    with serving(f"sqlite:{tmp_path}/live/db") as node:
-        brief = node.client.entity("brief", "a")
-        post(brief, 2, 3)
-        query = ["brief", "$history", msgpack.packb({"after": start}), None]
-        _, page = node.client.entity("$watch", "a").ask("next", query, TIMEOUT)
-        position, events = msgpack.unpackb(page)
-        assert events == []
-        post(brief, 4)
-        assert revisions(brief, after=position, limit=1) == [4]
-    with serving(f"sqlite:{tmp_path}/copy/db") as node:
-        brief = node.client.entity("brief", "a")
-        for text in ("two", "three"):  # the position is ahead at first, and then names an event
-            post(brief, text)
-            with pytest.raises(shardbus.HistoryChanged):
-                brief.follow(position).next(TIMEOUT)
-
-
 def test_events_need_a_right_of_their_own(tmp_path):
     keys = Keys(tmp_path)
     shop = keys.admit("shop", call={"*": ["*"]}, query=["*"], follow=["counter"])

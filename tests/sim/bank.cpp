@@ -1,5 +1,6 @@
 #include "sim/bank.hpp"
 
+#include "core/journal/anchor.hpp"
 #include "core/subscription/positions.hpp"
 #include "sim/durable_worker.hpp"
 #include "sim/local_account.hpp"
@@ -14,11 +15,11 @@ bool is_of_bank(const store::Fence& fence) {
   return !fence.type.starts_with('$') && fence.type != kDiary && fence.type != kMirror;
 }
 
-// The cursors and origins of subscriptions stay for good.
+// The cursors and origins of subscriptions stay for good, and so do the anchors of followers.
 bool has_stored_work(const store::MemoryEntity& entity) {
   return !entity.outbox.empty() || !std::ranges::all_of(entity.reminders, [](const auto& one) {
     return subscription::is_cursor_row(one.second.row) ||
-           subscription::is_origin_row(one.second.row);
+           subscription::is_origin_row(one.second.row) || core::is_anchor_row(one.second.row);
   });
 }
 

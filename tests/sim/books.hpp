@@ -114,6 +114,7 @@ class Books {
 
   [[nodiscard]] const BankRequest& request(std::size_t number) const { return requests_[number]; }
   [[nodiscard]] const Posting& posting(std::size_t number) const { return postings_[number]; }
+  [[nodiscard]] std::size_t postings() const { return postings_.size(); }
   [[nodiscard]] std::size_t head(std::size_t account) const { return accounts_[account].head; }
   [[nodiscard]] std::uint64_t revision(std::size_t account) const {
     return postings_[accounts_[account].head].revision;

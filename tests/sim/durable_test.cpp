@@ -80,6 +80,15 @@ TEST(DurableSeeds, HoldWhenTheDatabaseRollsBack) {
   EXPECT_TRUE(report.activity.contains("lost_postings"));
 }
 
+TEST(DurableSeeds, FollowersMayBeginWithoutAnEvent) {
+  RunOptions options = durable_seeds(15);
+  options.first = 51;
+  options.scenario.followers = options.scenario.rollbacks = true;
+  const RunReport report = run_seeds(options, {});
+  EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
+  EXPECT_TRUE(report.activity.contains("anchored_pages"));
+}
+
 TEST(DurableSeeds, HoldWhenTheDatabaseRefusesRows) {
   RunOptions options = durable_seeds(15);
   options.scenario.refusals = true;

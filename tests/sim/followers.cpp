@@ -60,6 +60,8 @@ void EventFollowers::on_page(Reader& reader, std::string_view payload) {
   reader.cursor = answer.cursor;
   if (!answer.value) return;
   const auto page = detail::unpack_event_page(*answer.value);
+  if (!reader.postings) reader.postings = branch_.books.postings();
+  if (at.lacks_event()) branch_.ledger.count("anchored_pages");
   for (const RawEvent& event : page.value().events) {
     const std::size_t number = unpack<PostingValue>(event.event).value().first;
     const Posting& posting = branch_.books.posting(number);
@@ -70,6 +72,8 @@ void EventFollowers::on_page(Reader& reader, std::string_view payload) {
     if (reader.seen.value_or(posting.parent) != posting.parent ||
         (at.has_revision() && at.revision + 1 != event.revision))
       fail(reader, name + " after " + std::to_string(at.revision));
+    if (!reader.seen && posting.parent >= *reader.postings)
+      fail(reader, name + ", but not the event before it, which came after its start");
     branch_.ledger.count("followed_events");
     reader.seen = number;
     at = {.revision = event.revision};
@@ -88,6 +92,7 @@ void EventFollowers::on_error(Reader& reader, const ReplyView& reply) {
     reader.start = branch_.random.chance(0.5) ? "oldest" : "now";
     reader.cursor.clear();
     reader.seen.reset();
+    reader.postings.reset();
   } else if (reply.error == Errc::no_such_type
                  ? !reader.cursor.empty()
                  : error_info(reply.error).retry == Retry::no && reply.error != Errc::stopped) {

@@ -24,7 +24,8 @@ class EventFollowers {
     Caller* via = nullptr;   // while an ask is open
     std::uint64_t asks = 0;
     std::string start = "0", cursor{}, last_error{};
-    std::optional<std::size_t> seen{};  // since it last started
+    std::optional<std::size_t> seen{};      // since it last started
+    std::optional<std::size_t> postings{};  // that there were at its first page
   };
 
   void revive_later(Reader& reader);

@@ -92,6 +92,22 @@ TEST_P(Journals, EveryRangeOfAHistoryWithHolesAndLargeEvents) {
   }
 }
 
+TEST_P(Journals, ARangeGivesTheAnchorOfItsOwnEntityIfItAsks) {
+  for (const std::string id : {"a", "b", "c"}) {
+    EntityWrite write{id, 0, 2, state_at(2, "state")};
+    write.reminders.push_back({"other", 5, 0, "tick", "not this"});
+    if (id != "b")
+      write.reminders.push_back({std::string(kAnchorName), kPositionRowsFrom + 2, 0, "m", id});
+    ASSERT_EQ(node.write(fence, write), Outcome::committed);
+  }
+  std::vector<JournalRange> ranges{{{node.type, "a"}, 2, 9, 5}};
+  for (const char* const id : {"c", "b", "a", "unknown"})
+    ranges.push_back({.entity = {node.type, id}, .highest = 9, .limit = 5, .with_anchor = true});
+  std::vector<std::string> anchors;
+  for (const JournalSlice& slice : read(ranges)) anchors.push_back(slice.anchor);
+  EXPECT_EQ(anchors, (std::vector<std::string>{"", "c", "", "a", ""}));
+}
+
 // Enough for PostgreSQL to report the time of their commit.
 EntityWrite many_events(std::string id, std::uint64_t after) {
   EntityWrite write{std::move(id), after, after};

@@ -8,6 +8,9 @@ namespace shardbus {
 // The node that takes a follower's ask sends this on to the entity's owner.
 inline constexpr std::string_view kEventsMethod = "$events";
 
+// Of the row of `reminders` that holds an entity's core::Anchor.
+inline constexpr std::string_view kAnchorName = "\xff@";
+
 // The first `limit` events from one end of a range of revisions, which includes both ends.
 struct JournalRange {
   // A slice ends with the event that takes it past this size, but not with its first one.
@@ -27,6 +30,7 @@ struct JournalRange {
   bool backwards = false;
   // A slice that begins with the event `lowest` may lack the entity's `revision`.
   bool events_suffice = false;
+  bool with_anchor = false;
 };
 
 // As of one moment.
@@ -35,6 +39,8 @@ struct JournalSlice {
   bool has_state = false;      // it may be wrong if the slice begins with the event `lowest`
   std::vector<store::Event> events{};
   Status fault{};  // store_corrupt: one of them is damaged
+  // The payload of that row, if it was asked for and exists. It may be from a later moment.
+  std::string anchor{};
 };
 
 // When a commit finds out its time. `if_cheap`: unless that costs more than reading its events.

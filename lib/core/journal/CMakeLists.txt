@@ -1,1 +1,1 @@
-shardbus_module(data SOURCES event_tail.cpp paging.cpp unsent_events.cpp)
+shardbus_module(data SOURCES anchor.cpp event_tail.cpp paging.cpp unsent_events.cpp)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/invariant.hpp"
+#include "core/journal/anchor.hpp"
 #include "wire/patch.hpp"
 
 namespace shardbus::core {
@@ -37,6 +38,20 @@ Status changed_because(const std::string& why) {
                                      "that the database has lost; start again"};
 }
 
+// For a cursor that lacks an event.
+Status check_anchor(const wire::EventsRequest& request, const JournalSlice& slice) {
+  const std::optional<Anchor> stored = Anchor::decode(slice.anchor);
+  if (stored && stored->cursor() == request.from) return {};
+  if (!stored && !slice.anchor.empty()) {
+    return {Errc::store_corrupt,
+            "the anchor of the entity's readers is unreadable; upgrade this node, or restore it"};
+  }
+  const std::uint64_t revision = request.from.revision;
+  if (stored && stored->revision > revision) return expired_at(request, revision, slice);
+  return changed_because("the store has no record of this cursor at revision " +
+                         std::to_string(revision));
+}
+
 // Takes a cursor's own event off the slice.
 Status check_position(const wire::EventsRequest& request, JournalSlice& slice) {
   const wire::EventPosition& from = request.from;
@@ -47,8 +62,8 @@ Status check_position(const wire::EventsRequest& request, JournalSlice& slice) {
   }
   if (!is_cursor) return {};
   if (slice.events.empty() || slice.events.front().revision != from.revision) {
-    if (from != wire::EventPosition::of_missing(from.revision))
-      return expired_at(request, from.revision, slice);
+    if (!from.lacks_event()) return expired_at(request, from.revision, slice);
+    if (Status anchored = check_anchor(request, slice); !anchored) return anchored;
     if (slice.events.size() > request.limit) slice.events.pop_back();
     return {};
   }
@@ -81,9 +96,13 @@ JournalRange range_for(const wire::EventsRequest& request, std::uint64_t committ
   if (from.kind == PositionKind::now)
     return {{}, 1, committed, request.backwards ? request.limit : 1, true};
   const std::uint32_t own = from.kind == PositionKind::cursor ? 1 : 0;
-  if (!request.backwards) return {{}, from.revision + 1 - own, committed, request.limit + own};
-  const std::uint64_t highest = std::max<std::uint64_t>(from.revision + own, 1) - 1;
-  return {{}, 1, std::min(highest, committed), request.limit + own, true};
+  JournalRange range{.limit = request.limit + own,
+                     .backwards = request.backwards,
+                     .with_anchor = from.lacks_event()};
+  range.lowest = request.backwards ? 1 : from.revision + 1 - own;
+  const std::uint64_t before = std::max<std::uint64_t>(from.revision + own, 1) - 1;
+  range.highest = request.backwards ? std::min(before, committed) : committed;
+  return range;
 }
 
 Result<wire::EventsPage> page_for(const wire::EventsRequest& request, std::uint64_t committed,

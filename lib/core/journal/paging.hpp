@@ -9,7 +9,8 @@ namespace shardbus::core {
 JournalRange range_for(const wire::EventsRequest& request, std::uint64_t committed);
 
 // `slice` is what the store had in that range. The page continues the request's position without a
-// gap, and is empty only at the end of the history.
+// gap, and is empty only at the end of the history. If `now` or `oldest` ends at a position
+// that lacks an event, the caller has to give that an Anchor.
 // Errors: history_expired, history_changed, too_large, store_corrupt.
 Result<wire::EventsPage> page_for(const wire::EventsRequest& request, std::uint64_t committed,
                                   JournalSlice slice);

@@ -107,10 +107,10 @@ class DurableRuntime final : public DurablePort {
   Reminders reminders_;
   Leases leases_;
   RecentEvents recent_{context_.config.buffered_bytes / 4};
+  Loader loader_;
   Followers followers_;
   StoreWatch watch_;
   IndexKeeper indexes_;
-  Loader loader_;
   RefusedWrites refusals_;
   std::deque<DueScan> scans_;         // by database
   std::deque<Committer> committers_;  // by database and lane

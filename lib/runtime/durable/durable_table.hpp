@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "core/journal/anchor.hpp"
 #include "runtime/durable/draft.hpp"
 #include "runtime/durable/event_cache.hpp"
 #include "runtime/durable/narrowed_entity.hpp"
@@ -130,6 +131,7 @@ struct Record : std::enable_shared_from_this<Record> {
   std::shared_ptr<StoredHistory> history;
   std::unique_ptr<Mail> mail;
   std::unique_ptr<RecordPositions> positions;
+  std::unique_ptr<core::Anchor> anchor;
   std::unique_ptr<PatchLog> patches;
   std::unique_ptr<EventCache> events;        // from a rollback until its cell is removed
   RecentEvents::Tail tail;                   // null unless its events have had a reader

@@ -3,6 +3,7 @@
 #include "core/journal/paging.hpp"
 #include "runtime/durable/checked_asker.hpp"
 #include "runtime/durable/journal_read.hpp"
+#include "runtime/durable/position_rows.hpp"
 
 namespace shardbus::runtime {
 namespace {
@@ -192,27 +193,64 @@ void Followers::on_slice(const Read& read, JournalSlice slice) {
   Reader& reader = *read.reader;
   const wire::EventsRequest& request = reader.request;
   const std::shared_ptr<Followed> entity = reader.entity.lock();
-  DurableShard& shard = entity->shard;
   // An entity that was loaded during the read may have a commit that is not acknowledged yet.
-  const Record* const record = loaded_record(shard, entity->id);
-  const bool is_ahead = read.committed == kMaxWireInteger && record != nullptr &&
-                        record->committed_revision < slice.revision;
+  const Record* const record = loaded_record(entity->shard, entity->id);
+  if (read.committed == kMaxWireInteger && record != nullptr &&
+      record->committed_revision < slice.revision)
+    return read_again(reader);
   const std::uint64_t last = std::min(slice.revision, read.committed);
   const Result<wire::EventsPage> page = core::page_for(request, read.committed, std::move(slice));
-  const bool is_current = read.commits == entity->commits && !is_ahead;
-  if (page && request.follows && is_current && page->next.revision == last)
-    entity->end = page->next;
-  if (is_ahead || (page && page->events.empty() && request.waits)) {
-    reader.stage = is_current ? Reader::Stage::waiting : Reader::Stage::due;
-    return queue_due(*entity);
+  if (!page) return answer_if_leased(read.reader, page.error());
+  if (page->next.lacks_event() && !request.from.has_revision())
+    return anchor(read.reader, page->next.revision);
+  const bool is_current = read.commits == entity->commits;
+  if (request.follows && is_current && page->next.revision == last) entity->end = page->next;
+  if (!request.waits) return answer_if_leased(read.reader, wire::packed(*page, request.entity));
+  if (!page->events.empty()) return answer(reader, wire::packed(*page, request.entity));
+  if (!is_current) return read_again(reader);
+  reader.stage = Reader::Stage::waiting;
+}
+
+void Followers::anchor(const std::shared_ptr<Reader>& reader, std::uint64_t revision) {
+  const std::shared_ptr<Followed> entity = reader->entity.lock();
+  Record& record = DurableTable::record(entity->shard, entity->id);
+  loader_.load(record, [this, reader, revision, &record](const Status& loaded) {
+    if (!may_go_on(*reader)) return;
+    if (loaded) return answer_with_anchor(reader, record, revision);
+    if (loaded.code() == Errc::store_unavailable) return answer(*reader, loaded);
+    answer_if_leased(reader, loaded);
+  });
+}
+
+// The check of the lease also waits for the commit of the anchor.
+void Followers::answer_with_anchor(const std::shared_ptr<Reader>& reader, Record& record,
+                                   std::uint64_t revision) {
+  const std::uint64_t anchored = record.anchor == nullptr ? 0 : record.anchor->revision;
+  if (anchored > revision) return read_again(*reader);
+  if (anchored < revision) {
+    record.anchor = std::make_unique<core::Anchor>(revision, link_.store_time(context_.app_now()));
+    put_row(table_, record, record.anchor->row());
   }
-  if (page && request.waits) return answer(reader, wire::packed(*page, request.entity));
-  const Result<std::string> outcome =
-      page ? Result<std::string>(wire::packed(*page, request.entity)) : page.error();
-  Send send = [this, held = read.reader, outcome](bool leased) {
-    if (may_go_on(*held)) answer(*held, leased ? outcome : wire::packed_repeat(held->request));
+  answer_if_leased(reader,
+                   wire::packed(wire::EventsPage{record.anchor->cursor()}, reader->request.entity),
+                   {Errc::store_unavailable,
+                    "the reader's anchor was not stored; see the node's log, and try again"});
+}
+
+void Followers::read_again(Reader& reader) {
+  reader.stage = Reader::Stage::due;
+  queue_due(*reader.entity.lock());
+}
+
+void Followers::answer_if_leased(const std::shared_ptr<Reader>& reader, Result<std::string> outcome,
+                                 Status otherwise) {
+  const std::size_t bytes = outcome ? outcome->size() : 0;
+  Send send = [this, reader, held = std::move(outcome), error = std::move(otherwise)](bool leased) {
+    if (!may_go_on(*reader)) return;
+    if (leased) return answer(*reader, held);
+    error ? answer(*reader, wire::packed_repeat(reader->request)) : answer(*reader, error);
   };
-  table_.check_lease(shard, outcome ? outcome->size() : 0, std::move(send));
+  table_.check_lease(reader->entity.lock()->shard, bytes, std::move(send));
 }
 
 // The caller keeps the reader alive.

@@ -4,13 +4,14 @@
 #include <deque>
 
 #include "runtime/durable/event_publisher.hpp"
-#include "runtime/durable/leases.hpp"
+#include "runtime/durable/loader.hpp"
 #include "wire/events_codec.hpp"
 
 namespace shardbus::runtime {
 
-// Every ask gets one answer. Events come from a JournalRead, so no entity is loaded or activated,
-// and a commit only says when to read. Equal requests share a read.
+// Every ask gets one answer. Events come from a JournalRead, so no entity is activated, and a
+// commit only says when to read. Equal requests share a read. An entity is loaded only to give it
+// an anchor.
 //
 // The events in a page are true whoever owns the shard. What the store lacks is true only of the
 // shard's current database, so any answer that depends on it waits for a check of the lease.
@@ -20,13 +21,14 @@ class Followers {
   static constexpr std::uint64_t kSparedMax = 65536;
 
   Followers(EntityRuntime& entities, const Catalog& catalog, Links& links, StoreLink& link,
-            DurableTable& table, Leases& leases)
+            DurableTable& table, Leases& leases, Loader& loader)
       : context_(entities.context),
         calls_(entities.calls),
         links_(links),
         link_(link),
         table_(table),
-        leases_(leases) {
+        leases_(leases),
+        loader_(loader) {
     if (context_.config.event_sink != nullptr)
       publisher_ = std::make_unique<EventPublisher>(context_, catalog, link);
   }
@@ -104,6 +106,13 @@ class Followers {
   void sweep();
   void send_reads(std::uint32_t database);
   void on_slice(const Read& read, JournalSlice slice);
+  void anchor(const std::shared_ptr<Reader>& reader, std::uint64_t revision);
+  void answer_with_anchor(const std::shared_ptr<Reader>& reader, Record& record,
+                          std::uint64_t revision);
+  void read_again(Reader& reader);
+  // If the check fails although the lease lasts, the reader gets `otherwise`, or asks again.
+  void answer_if_leased(const std::shared_ptr<Reader>& reader, Result<std::string> outcome,
+                        Status otherwise = {});
   void answer(Reader& reader, const Result<std::string>& outcome);
   // Whether the reader is unanswered, and its entity still has its lease. Without the lease, it is
   // told to ask again.
@@ -119,6 +128,7 @@ class Followers {
   StoreLink& link_;
   DurableTable& table_;
   Leases& leases_;
+  Loader& loader_;
   std::unique_ptr<EventPublisher> publisher_;  // null without a PUB port
   std::map<Key, std::shared_ptr<Followed>> entities_;
   std::map<std::uint32_t, Queue> queues_;  // by database

@@ -57,6 +57,19 @@ void Loader::load(Record& record) {
   if (!std::exchange(record.loading, true)) add(record, {record.weak_from_this()});
 }
 
+void Loader::load(Record& record, Done done) {
+  if (record.loaded) return done({});
+  waiters_[record.weak_from_this()].push_back(std::move(done));
+  load(record);
+}
+
+void Loader::tell_waiters(Record& record, const Status& outcome) {
+  if (waiters_.empty()) return;
+  const auto waiting = waiters_.extract(record.weak_from_this());
+  if (!waiting) return;
+  for (const Done& done : waiting.mapped()) done(outcome);
+}
+
 void Loader::examine_journal(Record& record) {
   using Journal = PatchLog::Journal;
   if (record.patches->journal != Journal::unknown) return;
@@ -84,6 +97,7 @@ void Loader::add(const Record& record, Request request) {
 
 std::shared_ptr<Record> Loader::answered(std::uint32_t database, const Request& request) {
   std::shared_ptr<Record> record = request.record.lock();
+  if (record == nullptr) waiters_.erase(request.record);
   if (record == nullptr || record->shard.database == database) return record;
   add(*record, request);
   return nullptr;
@@ -191,6 +205,8 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
                               "another writer changed entity " + record.id);
   }
   if (!record.loaded && !stored.reminders.empty()) {
+    if (const std::optional<core::Anchor> anchor = core::Anchor::take(stored.reminders))
+      record.anchor = std::make_unique<core::Anchor>(*anchor);
     if (const Status read = parts_.table.subscriptions().restore(record, stored.reminders); !read)
       return refuse_damaged(record, read.message());
   }
@@ -205,6 +221,7 @@ void Loader::on_loaded(Record& record, store::StoredEntity stored) {
   if (!stored.operations.empty()) parts_.table.history(record, stored.operations);
   parts_.outbox.restore(record, std::move(stored.outbox));
   parts_.reminders.restore(record, std::move(stored.reminders));
+  tell_waiters(record, {});
 }
 
 void Loader::send_lookups(std::uint32_t database) {
@@ -255,6 +272,7 @@ void Loader::on_failure(std::uint32_t database, Queue& queue, const std::vector<
     const std::shared_ptr<Record> record = answered(database, request);
     if (record == nullptr) continue;
     cancel(*record, request);
+    tell_waiters(*record, {Errc::store_unavailable, error.text()});
     Work* const work = record->work();
     if (work == nullptr || std::exchange(last, record.get()) == record.get()) continue;
     parts_.entities.turns.refuse_queued(*work, Turns::Which::asks, Errc::store_unavailable,
@@ -275,6 +293,7 @@ void Loader::refuse_damaged(Record& record, const std::string& why) {
   context_.count(Count::recovery_failures);
   context_.listener->log(LogLevel::error, "entity.recovery_failed",
                          "type=" + record.shard.type() + " id=" + record.id + " error=" + why);
+  tell_waiters(record, {Errc::recovery_failed, why});
   Work* const work = record.work();
   if (work == nullptr) return;
   work->state.set_has_timers(false);  // or it would load again without end

@@ -18,11 +18,16 @@ class Loader {
     Outbox& outbox;
     Reminders& reminders;
   };
+  using Done = std::function<void(const Status&)>;
+
   explicit Loader(Parts parts) : context_(parts.entities.context), parts_(parts) {}
 
   // See DurablePort.
   bool prepare(Record& record, Work& work, const Letter* letter);
   void load(Record& record);
+  // `done` runs once the record is loaded, which may be at once, or when that has failed. It does
+  // not run if the record ends first. Errors: store_unavailable, recovery_failed.
+  void load(Record& record, Done done);
   // Finds out, once, whether the entity's patches may go into its journal.
   void examine_journal(Record& record);
 
@@ -69,10 +74,13 @@ class Loader {
   void cancel(Record& record, const Request& request);
   void refuse_damaged(Record& record, const std::string& why);
   void wake(const Record& record);
+  void tell_waiters(Record& record, const Status& outcome);
 
   DataContext& context_;
   Parts parts_;
   std::deque<Reader> readers_;  // by database
+  // Each of these records has a request in a queue or a call.
+  std::map<std::weak_ptr<Record>, std::vector<Done>, std::owner_less<>> waiters_;
 };
 
 }  // namespace shardbus::runtime

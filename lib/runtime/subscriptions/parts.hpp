@@ -5,6 +5,7 @@
 
 #include "core/subscription/delivery_plan.hpp"
 #include "runtime/durable/loader.hpp"
+#include "runtime/durable/position_rows.hpp"
 
 namespace shardbus::subscription {
 
@@ -72,9 +73,5 @@ class EntityPositions final : public runtime::RecordPositions {
   std::vector<Origin> origins;
   std::map<std::string, Received, std::less<>> cursors;  // by cursor_name
 };
-
-// These add to the entity's next write.
-void put_row(runtime::DurableTable& table, Record& record, store::Reminder row);
-void remove_row(runtime::DurableTable& table, Record& record, const std::string& name);
 
 }  // namespace shardbus::subscription

@@ -73,6 +73,27 @@ std::vector<JournalSlice> read_consecutive(
   return slices;
 }
 
+void read_anchors(Connection& db, const RowTypes& row_types,
+                  const std::vector<JournalRange>& ranges,
+                  const std::function<std::int64_t(const std::string&)>& number_of,
+                  std::vector<JournalSlice>& slices) {
+  constexpr const char* kSql = R"(SELECT k.part, r.payload
+    FROM unnest($1::shardbus.event_write[]) k(part, type, id)
+    CROSS JOIN LATERAL (
+      SELECT payload FROM shardbus.reminders
+      WHERE (type, id, name) = (k.type, k.id, $2::bytea) OFFSET 0) r)";
+  RowArray wanted(row_types, "event_write");
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    const JournalRange& range = ranges[i];
+    if (!range.with_anchor) continue;
+    wanted.add({i, number_of(range.entity.type), range.entity.id, range.lowest, range.highest,
+                range.limit});
+  }
+  if (wanted.empty()) return;
+  Rows rows = db.query_with_new_plan(kSql, {wanted.value(), sql_bytes(kAnchorName)});
+  while (rows.next()) slices.at(rows.u64(0)).anchor = rows.bytes(1);
+}
+
 // The usual plan gives the rows in order, but PostgreSQL would sort them again to promise that.
 void put_in_order(std::vector<Event>& events, bool backwards) {
   const auto precedes = [backwards](const Event& one, const Event& other) {
@@ -144,6 +165,7 @@ std::vector<JournalSlice> read_journal_slices(
   }
   for (std::size_t i = 0; i < ranges.size(); ++i)
     put_in_order(slices[i].events, ranges[i].backwards);
+  read_anchors(db, row_types, ranges, number_of, slices);
   return slices;
 }
 

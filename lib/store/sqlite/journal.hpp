@@ -19,6 +19,11 @@ inline JournalSlice read_journal_slice(Connection& db, std::int64_t type,
     add_event(rows, slice);
     bytes += slice.events.back().data.size();
   }
+  if (range.with_anchor) {
+    Rows row = db.query("SELECT payload FROM reminders WHERE type = ? AND id = ? AND name = ?",
+                        {type, range.entity.id, sql_bytes(kAnchorName)});
+    if (row.next()) slice.anchor = row.bytes(0);
+  }
   if (!range.needs_entity(slice.events)) return slice;
   Rows entity = db.query(
       "SELECT revision, typeof(state) <> 'null' FROM entities LEFT JOIN states USING (entity) "

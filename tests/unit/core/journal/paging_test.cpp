@@ -2,17 +2,21 @@
 
 #include <gtest/gtest.h>
 
+#include "core/journal/anchor.hpp"
+
 namespace shardbus::core {
 namespace {
 
 constexpr wire::EntityTag kEntity{7};
 
 // An entity that has kept its events from 3 on. It has committed 6, and the store also shows 7.
-std::string events_read(const char* position, bool backwards, std::uint64_t first_kept = 3) {
+std::string events_read(const char* position, bool backwards, std::uint64_t first_kept = 3,
+                        const std::string& anchor = {}) {
   const wire::EventsRequest request{wire::EventPosition::parse(position, kEntity).value(), 3,
                                     backwards};
   const JournalRange range = range_for(request, 6);
   JournalSlice slice{7, true};
+  if (range.with_anchor) slice.anchor = anchor;
   for (std::uint64_t step = 0; step <= 7 && slice.events.size() < range.limit; ++step) {
     const std::uint64_t at = range.backwards ? 7 - step : step;
     if (at >= std::max(first_kept, range.lowest) && at <= range.highest)
@@ -50,15 +54,40 @@ TEST(EventPages, ContinueEachPositionOrSayWhyNot) {
 TEST(EventPages, AHistoryThatIsTrimmedWholeIsNotAnEmptyOne) {
   EXPECT_EQ(events_read("now", true, 8), "history_expired");
   EXPECT_EQ(events_read("6", false, 8), " to 6");
-  for (const char* const position : {"now", "oldest", "6-0-0-7"})
+  for (const char* const position : {"now", "oldest"})
     EXPECT_EQ(events_read(position, false, 8), " to 6-0-0-7") << position;
 }
 
-TEST(EventPages, TheCursorOfAMissingEventFitsOnlyWhileThatIsMissing) {
-  EXPECT_EQ(events_read("2-0-0-7", false), "345 to 5-2-99-7");
-  EXPECT_EQ(events_read("1-0-0-7", false), "history_expired");
-  EXPECT_EQ(events_read("3-0-0-7", false), "history_changed");
-  EXPECT_EQ(events_read("7-0-0-7", false), "history_changed");
+TEST(EventPages, TheCursorOfAMissingEventFitsOnlyWithItsAnchor) {
+  const auto read = [](const char* position, const Anchor& stored, bool backwards = false) {
+    return events_read(position, backwards, 3, stored.row().payload);
+  };
+  EXPECT_EQ(read("2-0-50-7", {2, 50}), "345 to 5-2-99-7");
+  EXPECT_EQ(read("2-0-50-7", {2, 50}, true), "history_expired");
+  EXPECT_EQ(read("1-0-50-7", {1, 50}), "history_expired");
+  EXPECT_EQ(read("3-0-50-7", {3, 50}), "history_changed");
+  EXPECT_EQ(read("7-0-50-7", {7, 50}), "history_changed");
+  EXPECT_EQ(read("2-0-50-7", {2, 51}), "history_changed");
+  EXPECT_EQ(read("2-0-50-7", {2, 51}, true), "history_changed");
+  EXPECT_EQ(read("2-0-50-7", {1, 50}), "history_changed");
+  EXPECT_EQ(read("2-0-50-7", {6, 60}), "history_expired");
+  EXPECT_EQ(events_read("2-0-50-7", false), "history_changed");
+  EXPECT_EQ(events_read("2-0-50-7", false, 3, "\x93\x02\x02\x01"), "store_corrupt");
+  EXPECT_EQ(events_read("6-0-50-7", false, 8, Anchor{6, 50}.row().payload), " to 6-0-50-7");
+}
+
+TEST(EventPages, OnlyAnAnchorOfAKnownFormatIsTakenFromTheReminders) {
+  const store::Reminder row = Anchor{4, 99}.row();
+  EXPECT_EQ(row.payload, "\x93\x01\x04\x63");
+  std::vector<store::Reminder> rows{{"own", 5, 0, "tick", row.payload}, row};
+  EXPECT_EQ(Anchor::take(rows).value_or(Anchor()).cursor().text(kEntity), "4-0-99-7");
+  EXPECT_FALSE(Anchor::take(rows));
+  ASSERT_EQ(rows.size(), 1U);
+  for (const char* const payload : {"", "\x93\x02\x04\x63", "\x93\x01\x04", "\x92\x01\x04"}) {
+    rows = {{row.name, row.due_ms, 0, row.method, payload}};
+    EXPECT_FALSE(Anchor::take(rows));
+    EXPECT_EQ(rows.size(), 1U);
+  }
 }
 
 // The events before an erase may be waiting for a subscriber, and `oldest` then names those.
