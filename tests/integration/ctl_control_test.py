@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 
 import pytest
 from cluster import PATIENT, Cluster
@@ -84,7 +85,7 @@ SMALL = ["bench", "io", "--messages", "200", "--keys", "50", "--shards", "1,16",
 
 @pytest.mark.full
 def test_bench_io_compares_every_row_with_the_baseline():
-    result = ctl_json(*SMALL)
+    result = ctl_json(*SMALL, "--python", sys.executable)
     assert result["python_unavailable"] is None
     assert [row["runtime"] for row in result["rows"]] == ["asyncio", *["cpp"] * 4, "python"] * 2
     for row in result["rows"]:
