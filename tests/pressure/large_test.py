@@ -4,6 +4,7 @@ import time
 
 import pytest
 from daemons import SLOWER
+from overload_test import check_overload
 from sinks import MIB, Sinks
 
 pytestmark = pytest.mark.full
@@ -51,3 +52,9 @@ def test_ten_producers_of_large_tells():
         assert [sender.line(LONG) for sender in senders] == ["ok"] * 10
         cluster.expect("e0", 30000, LONG)
         print(f"\nten producers: peaks {peaks(cluster)} MiB")
+
+
+@pytest.mark.parametrize("entities", [1, 100])
+@pytest.mark.parametrize("route", ["plain", "retry", "http"])
+def test_five_times_the_capacity_is_refused_in_time(route, entities):
+    check_overload(route, entities, 5)

@@ -48,11 +48,8 @@ def offer(ask, rate, count):
     return [one.result() for one in asks]
 
 
-@pytest.mark.parametrize("route, entities, load", [
-    ("plain", 1, 2), ("retry", 1, 2), ("http", 1, 2), ("plain", 100, 2),
-    *(pytest.param(route, entities, 5, marks=pytest.mark.full)
-      for route in ("plain", "retry", "http") for entities in (1, 100))])
-def test_an_overloaded_type_answers_what_it_handles_and_refuses_the_rest(route, entities, load):
+def check_overload(route, entities, load):
+    """`load` is the offered rate, as a multiple of what the handlers can do."""
     port = free_port()
     flags = ("--gateway-listen", f"127.0.0.1:{port}", "--gateway-call-timeout", f"{DEADLINE}s")
     with hosting([Job], seconds=HANDLER, flags=flags) as (node, workload):
@@ -80,6 +77,12 @@ def test_an_overloaded_type_answers_what_it_handles_and_refuses_the_rest(route, 
     assert len(answered & steady) >= 0.75 * len(handled & steady)
     assert len(answered & steady) >= 0.5 * len(steady) / load
     assert len(refused & steady) > 2 * len(late & steady)
+
+
+@pytest.mark.parametrize("route, entities",
+                         [("plain", 1), ("retry", 1), ("http", 1), ("plain", 100)])
+def test_an_overloaded_type_answers_what_it_handles_and_refuses_the_rest(route, entities):
+    check_overload(route, entities, 2)
 
 
 @pytest.mark.parametrize("entities", [1, 100])
