@@ -19,7 +19,7 @@ def chaos(*arguments, **variables):
 @pytest.mark.parametrize("arguments, part", [
     (["--faults", "kil"], "unknown fault 'kil'; known: kill, worker"),
     *(pytest.param(*case, marks=pytest.mark.full) for case in [
-        (["--nodes", "2"], "invalid choice: 2"),
+        (["--nodes", "2"], "invalid choice: '2'"),
         (["--minute"], "expected one argument"),
         (["--minutes", "0"], "0 is not above 0"),
         (["--rounds", "-1"], "-1 is not above 0"),

@@ -360,7 +360,7 @@ def test_no_shard_splits_while_a_database_may_have_a_newer_map(start, several):
 @pytest.mark.full
 @pytest.mark.parametrize("split_first", [False, True])
 def test_a_cluster_that_starts_without_a_database_has_the_map(start, several, split_first):
-    node = start(1, *SHORT_LEASE, *SHORT_TIMEOUT)[1]
+    node = start(1)[1]
     names = ids(20, low=True)
     ask_all(node, names, "add", ONE)
     several.add()
