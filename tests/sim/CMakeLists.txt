@@ -249,6 +249,9 @@ shardbus_seeds(asks_stranded_shard --quiescent --seed 227909333653 --seeds 1)
 shardbus_seeds(lost_map --subscriptions --splits --rollbacks --seed 820307914079 --seeds 1)
 shardbus_seeds(lost_map_followed --followers --splits --rollbacks --seed 204113210239 --seeds 1)
 
+# In this one a split takes an entity out of the shard for whose lease its follower waits.
+shardbus_seeds(followed_split --followers --splits --rollbacks --seed 412978446378 --seeds 1)
+
 # In this one the last member's final digest is lost, while another leaver waits for it.
 shardbus_seeds(final_digest_lost --rollbacks --seed 580759562973 --seeds 1)
 

@@ -85,8 +85,8 @@ std::uint64_t Followers::trim_limit(const Record& record, std::uint64_t wanted) 
 
 bool Followers::has_lost_lease(const Followed& entity) {
   const DurableShard& shard = entity.shard;
-  return entity.epoch != 0 &&
-         (!shard.serves() || shard.epoch != entity.epoch || shard.database != entity.database);
+  return entity.epoch != 0 && (entity.has_left || !shard.serves() || shard.epoch != entity.epoch ||
+                               shard.database != entity.database);
 }
 
 void Followers::queue_due(Followed& entity) {
@@ -94,6 +94,8 @@ void Followers::queue_due(Followed& entity) {
     if (!entity.shard.serves()) return;
     entity.epoch = entity.shard.epoch;
     entity.database = entity.shard.database;
+    const EntityShard& asked = entity.shard.entities;
+    entity.has_left = asked.kind.info->find_shard(entity.id) != asked.id;
   }
   if (has_lost_lease(entity)) return (void)(next_sweep_ = context_.now);
   for (const auto& reader : entity.readers) {

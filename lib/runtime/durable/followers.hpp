@@ -83,6 +83,7 @@ class Followers {
     const std::string id;
     std::uint64_t epoch = 0;  // of the one lease that it lasts for; 0 until that is granted
     std::uint32_t database = 0;
+    bool has_left = false;  // a split or merge before that grant has put it into another shard
     std::uint64_t commits = 0;
     std::optional<wire::EventPosition> end{};  // of the history, until the next commit
     // The lowest revisions that followers have named in this period, and in the one before.
