@@ -13,7 +13,7 @@ from daemons import ctl_json
 from rooms import TIMEOUT, post, revisions, serving
 
 FIXTURE = pathlib.Path(__file__).with_name("fixtures") / "anchor-1.sbb"
-FIXTURE_CURSOR = "2-0-1799453974141-3582862167"
+FIXTURE_CURSOR = "2-0-1799460339599-3582862167"
 
 
 def position(node, name, entity="a", start="now"):
@@ -99,14 +99,16 @@ def test_the_cursor_outlasts_a_restore_that_loses_nothing(tmp_path, postgres, fr
 
 def test_a_damaged_snapshot_fails_only_a_reader_that_needs_a_new_anchor(tmp_path):
     with serving(f"sqlite:{tmp_path}/db") as node:
-        post(node.client.entity("brief", "a"), 1, 2)
+        for name in "ab":
+            post(node.client.entity("brief", name), 1, 2)
         cursor = position(node, "brief")
     with contextlib.closing(sqlite3.connect(tmp_path / "db")) as file, file:
         file.execute("UPDATE states SET state = x'63' WHERE state = x'02'")
     with serving(f"sqlite:{tmp_path}/db") as node:
         brief = node.client.entity("brief", "a")
         with pytest.raises(shardbus.RecoveryFailed, match="checksum"):
-            brief.follow("now").next(TIMEOUT)
+            node.client.entity("brief", "b").follow("now").next(TIMEOUT)
+        assert position(node, "brief") == cursor
         assert revisions(brief, after=cursor) == revisions(brief, after=2) == []
 
 

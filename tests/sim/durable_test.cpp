@@ -80,13 +80,17 @@ TEST(DurableSeeds, HoldWhenTheDatabaseRollsBack) {
   EXPECT_TRUE(report.activity.contains("lost_postings"));
 }
 
+// Without rollbacks, any `history_changed` breaks a seed.
 TEST(DurableSeeds, FollowersMayBeginWithoutAnEvent) {
-  RunOptions options = durable_seeds(15);
-  options.first = 51;
-  options.scenario.followers = options.scenario.rollbacks = true;
-  const RunReport report = run_seeds(options, {});
-  EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
-  EXPECT_TRUE(report.activity.contains("anchored_pages"));
+  for (const bool rollbacks : {false, true}) {
+    RunOptions options = durable_seeds(15);
+    options.first = 51;
+    options.scenario.followers = true;
+    options.scenario.rollbacks = rollbacks;
+    const RunReport report = run_seeds(options, {});
+    EXPECT_FALSE(report.broken_seed) << "seed " << *report.broken_seed << ": " << report.broken;
+    EXPECT_TRUE(report.activity.contains("anchored_pages")) << rollbacks;
+  }
 }
 
 TEST(DurableSeeds, HoldWhenTheDatabaseRefusesRows) {

@@ -9,7 +9,7 @@ namespace shardbus {
 inline constexpr std::string_view kEventsMethod = "$events";
 
 // Of the row of `reminders` that holds an entity's core::Anchor.
-inline constexpr std::string_view kAnchorName = "\xff@";
+inline constexpr std::string_view kAnchorName = "\xff@anchor";
 
 // The first `limit` events from one end of a range of revisions, which includes both ends.
 struct JournalRange {

@@ -23,7 +23,7 @@ std::optional<Anchor> Anchor::take(std::vector<store::Reminder>& rows) {
   const auto row = std::ranges::find_if(rows, is_anchor_row);
   if (row == rows.end()) return std::nullopt;
   const std::optional<Anchor> anchor = decode(row->payload);
-  if (anchor) rows.erase(row);
+  rows.erase(row);
   return anchor;
 }
 

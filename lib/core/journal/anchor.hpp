@@ -11,7 +11,8 @@ namespace shardbus::core {
 // An entity keeps only its latest one.
 struct Anchor {
   static std::optional<Anchor> decode(std::string_view payload);
-  // Takes it out of an entity's stored reminders. A row of an unknown format stays there.
+  // Takes it out of an entity's stored reminders. An unreadable one counts as none, which costs its
+  // readers an error.
   static std::optional<Anchor> take(std::vector<store::Reminder>& rows);
   [[nodiscard]] store::Reminder row() const;
   [[nodiscard]] wire::EventPosition cursor() const {

@@ -42,10 +42,6 @@ Status changed_because(const std::string& why) {
 Status check_anchor(const wire::EventsRequest& request, const JournalSlice& slice) {
   const std::optional<Anchor> stored = Anchor::decode(slice.anchor);
   if (stored && stored->cursor() == request.from) return {};
-  if (!stored && !slice.anchor.empty()) {
-    return {Errc::store_corrupt,
-            "the anchor of the entity's readers is unreadable; upgrade this node, or restore it"};
-  }
   const std::uint64_t revision = request.from.revision;
   if (stored && stored->revision > revision) return expired_at(request, revision, slice);
   return changed_because("the store has no record of this cursor at revision " +
@@ -73,6 +69,14 @@ Status check_position(const wire::EventsRequest& request, JournalSlice& slice) {
   return {};
 }
 
+// Its time is 0 unless the entity has an anchor there.
+wire::EventPosition missing_end(const JournalSlice& slice) {
+  const std::optional<Anchor> stored = Anchor::decode(slice.anchor);
+  return stored && stored->revision == slice.revision
+             ? stored->cursor()
+             : wire::EventPosition::of_missing(slice.revision);
+}
+
 // The position as one that names a revision.
 wire::EventPosition resolve_position(const wire::EventsRequest& request,
                                      const JournalSlice& slice) {
@@ -82,23 +86,27 @@ wire::EventPosition resolve_position(const wire::EventsRequest& request,
   const bool is_erased =
       !slice.has_state && (slice.events.empty() || slice.events.front().revision < slice.revision);
   if (request.backwards) return {.revision = is_now && !is_erased ? slice.revision + 1 : 0};
-  if (slice.events.empty()) return wire::EventPosition::of_missing(slice.revision);
+  if (slice.events.empty()) return missing_end(slice);
   const store::Event& first = slice.events.front();
   if (!is_now) return {.revision = first.revision - 1};
-  return first.revision == slice.revision ? wire::EventPosition::of(first)
-                                          : wire::EventPosition::of_missing(slice.revision);
+  return first.revision == slice.revision ? wire::EventPosition::of(first) : missing_end(slice);
 }
 
 }  // namespace
 
 JournalRange range_for(const wire::EventsRequest& request, std::uint64_t committed) {
   const wire::EventPosition& from = request.from;
-  if (from.kind == PositionKind::now)
-    return {{}, 1, committed, request.backwards ? request.limit : 1, true};
+  const bool with_anchor = from.has_revision() ? from.lacks_event() : !request.backwards;
+  if (from.kind == PositionKind::now) {
+    return {.lowest = 1,
+            .highest = committed,
+            .limit = request.backwards ? request.limit : 1,
+            .backwards = true,
+            .with_anchor = with_anchor};
+  }
   const std::uint32_t own = from.kind == PositionKind::cursor ? 1 : 0;
-  JournalRange range{.limit = request.limit + own,
-                     .backwards = request.backwards,
-                     .with_anchor = from.lacks_event()};
+  JournalRange range{
+      .limit = request.limit + own, .backwards = request.backwards, .with_anchor = with_anchor};
   range.lowest = request.backwards ? 1 : from.revision + 1 - own;
   const std::uint64_t before = std::max<std::uint64_t>(from.revision + own, 1) - 1;
   range.highest = request.backwards ? std::min(before, committed) : committed;

@@ -203,7 +203,7 @@ void Followers::on_slice(const Read& read, JournalSlice slice) {
   const std::uint64_t last = std::min(slice.revision, read.committed);
   const Result<wire::EventsPage> page = core::page_for(request, read.committed, std::move(slice));
   if (!page) return answer_if_leased(read.reader, page.error());
-  if (page->next.lacks_event() && !request.from.has_revision())
+  if (page->next.lacks_event() && page->next.time_ms == 0 && !request.from.has_revision())
     return anchor(read.reader, page->next.revision);
   const bool is_current = read.commits == entity->commits;
   if (request.follows && is_current && page->next.revision == last) entity->end = page->next;
@@ -228,15 +228,16 @@ void Followers::anchor(const std::shared_ptr<Reader>& reader, std::uint64_t revi
 void Followers::answer_with_anchor(const std::shared_ptr<Reader>& reader, Record& record,
                                    std::uint64_t revision) {
   const std::uint64_t anchored = record.anchor == nullptr ? 0 : record.anchor->revision;
-  if (anchored > revision) return read_again(*reader);
-  if (anchored < revision) {
+  if (revision < anchored && anchored <= record.stored.revision)  // the read is outdated
+    return answer_if_leased(reader, wire::packed_repeat(reader->request));
+  std::optional<std::weak_ptr<Record>> written;
+  if (anchored != revision) {
     record.anchor = std::make_unique<core::Anchor>(revision, link_.store_time(context_.app_now()));
     put_row(table_, record, record.anchor->row());
+    written = record.weak_from_this();
   }
-  answer_if_leased(reader,
-                   wire::packed(wire::EventsPage{record.anchor->cursor()}, reader->request.entity),
-                   {Errc::store_unavailable,
-                    "the reader's anchor was not stored; see the node's log, and try again"});
+  const wire::EventsPage page{record.anchor->cursor()};
+  answer_if_leased(reader, wire::packed(page, reader->request.entity), std::move(written));
 }
 
 void Followers::read_again(Reader& reader) {
@@ -244,13 +245,18 @@ void Followers::read_again(Reader& reader) {
   queue_due(*reader.entity.lock());
 }
 
+// A refused row fails the check for the whole shard, but ends only its own record. That reader gets
+// an error, so that it pauses before it has the same row written again.
 void Followers::answer_if_leased(const std::shared_ptr<Reader>& reader, Result<std::string> outcome,
-                                 Status otherwise) {
+                                 std::optional<std::weak_ptr<Record>> written) {
   const std::size_t bytes = outcome ? outcome->size() : 0;
-  Send send = [this, reader, held = std::move(outcome), error = std::move(otherwise)](bool leased) {
+  Send send = [this, reader, held = std::move(outcome), own = std::move(written)](bool leased) {
     if (!may_go_on(*reader)) return;
     if (leased) return answer(*reader, held);
-    error ? answer(*reader, wire::packed_repeat(reader->request)) : answer(*reader, error);
+    if (!own || !own->expired()) return answer(*reader, wire::packed_repeat(reader->request));
+    answer(*reader,
+           Status(Errc::store_unavailable,
+                  "the reader's anchor was not stored; see the node's log, and try again"));
   };
   table_.check_lease(reader->entity.lock()->shard, bytes, std::move(send));
 }

@@ -111,9 +111,9 @@ class Followers {
   void answer_with_anchor(const std::shared_ptr<Reader>& reader, Record& record,
                           std::uint64_t revision);
   void read_again(Reader& reader);
-  // If the check fails although the lease lasts, the reader gets `otherwise`, or asks again.
+  // `written`: the record whose open write the answer depends on.
   void answer_if_leased(const std::shared_ptr<Reader>& reader, Result<std::string> outcome,
-                        Status otherwise = {});
+                        std::optional<std::weak_ptr<Record>> written = {});
   void answer(Reader& reader, const Result<std::string>& outcome);
   // Whether the reader is unanswered, and its entity still has its lease. Without the lease, it is
   // told to ask again.

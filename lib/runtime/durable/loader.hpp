@@ -42,7 +42,7 @@ class Loader {
     std::weak_ptr<Record> record;
     std::string operation{};  // empty: the entity itself
   };
-  // Bounded by the messages that wait for it, and by DueScan's own limit.
+  // Bounded by the messages and readers of events that wait for it, and by DueScan's own limit.
   struct Queue {
     [[nodiscard]] Time due() const { return busy || waiting.empty() ? kNever : retry_at; }
 

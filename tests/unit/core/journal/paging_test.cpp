@@ -72,11 +72,13 @@ TEST(EventPages, TheCursorOfAMissingEventFitsOnlyWithItsAnchor) {
   EXPECT_EQ(read("2-0-50-7", {1, 50}), "history_changed");
   EXPECT_EQ(read("2-0-50-7", {6, 60}), "history_expired");
   EXPECT_EQ(events_read("2-0-50-7", false), "history_changed");
-  EXPECT_EQ(events_read("2-0-50-7", false, 3, "\x93\x02\x02\x01"), "store_corrupt");
-  EXPECT_EQ(events_read("6-0-50-7", false, 8, Anchor{6, 50}.row().payload), " to 6-0-50-7");
+  EXPECT_EQ(events_read("2-0-50-7", false, 3, "\x93\x02\x02\x32"), "history_changed");
+  for (const char* const position : {"6-0-50-7", "now", "oldest"})
+    EXPECT_EQ(events_read(position, false, 8, Anchor{6, 50}.row().payload), " to 6-0-50-7");
+  EXPECT_EQ(events_read("now", false, 8, Anchor{5, 50}.row().payload), " to 6-0-0-7");
 }
 
-TEST(EventPages, OnlyAnAnchorOfAKnownFormatIsTakenFromTheReminders) {
+TEST(EventPages, AnAnchorIsTakenFromTheRemindersEvenIfItIsUnreadable) {
   const store::Reminder row = Anchor{4, 99}.row();
   EXPECT_EQ(row.payload, "\x93\x01\x04\x63");
   std::vector<store::Reminder> rows{{"own", 5, 0, "tick", row.payload}, row};
@@ -86,7 +88,7 @@ TEST(EventPages, OnlyAnAnchorOfAKnownFormatIsTakenFromTheReminders) {
   for (const char* const payload : {"", "\x93\x02\x04\x63", "\x93\x01\x04", "\x92\x01\x04"}) {
     rows = {{row.name, row.due_ms, 0, row.method, payload}};
     EXPECT_FALSE(Anchor::take(rows));
-    EXPECT_EQ(rows.size(), 1U);
+    EXPECT_TRUE(rows.empty());
   }
 }
 
