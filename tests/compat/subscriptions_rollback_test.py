@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 
+import msgpack
 import pytest
 import shardbus
 from mixed_cluster import Mixed
@@ -268,3 +269,21 @@ def test_a_change_of_after_beside_an_older_member_is_no_silent_gap(new_database,
         node = cluster.add("newer")
         cluster.worker(node, [subscriber(after)])
         assert expired(node) == {"written": 5, "born": 1}
+
+
+def test_the_cursor_of_a_follower_without_an_event_outlasts_a_rollback(new_database):
+    def page(after):
+        query = ["counter", "$history", msgpack.packb({"after": after}), None]
+        return msgpack.unpackb(node.client.entity("$watch", "a").ask("next", query)[1])
+
+    with trimming(new_database()) as cluster:
+        node = cluster.add("new")
+        add(node, "aa")
+        cursor, events = page("now")
+        assert events == [] and cursor.startswith("2-0-")
+        assert node.stop() == 0
+        node = cluster.add("old")
+        add(node, "a")
+        assert node.stop() == 0
+        node = cluster.add("newer")
+        assert [revision for revision, *_ in page(cursor)[1]] == [3]

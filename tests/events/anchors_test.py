@@ -60,6 +60,39 @@ def test_an_older_database_is_noticed_whatever_it_writes(tmp_path, remove, start
             entity.follow(cursor).next(TIMEOUT)
 
 
+def test_an_older_database_is_noticed_if_it_stores_an_event_at_the_same_revision(tmp_path):
+    (tmp_path / "live").mkdir()
+    with serving(f"sqlite:{tmp_path}/live/db") as node:
+        post(node.client.entity("room", "a"), 1)
+    shutil.copytree(tmp_path / "live", tmp_path / "copy")
+    with serving(f"sqlite:{tmp_path}/live/db") as node:
+        cursor = position(node, erase(node, 2))
+    with serving(f"sqlite:{tmp_path}/copy/db") as node:
+        room = node.client.entity("room", "a")
+        post(room, "two", "three")
+        assert cursor.startswith("2-") and revisions(room, after=1) == [2, 3]
+        with pytest.raises(shardbus.HistoryChanged):
+            revisions(room, after=cursor)
+
+
+@pytest.mark.parametrize("count", [30, pytest.param(3000, marks=pytest.mark.full)])
+def test_many_cursors_outlast_a_restart(postgres, count):
+    url, names = postgres.new_database(), list(map(str, range(count)))
+
+    def begin(name):
+        post(node.client.entity("brief", name), 1, 2)
+        return position(node, "brief", name)
+
+    def resume(name, cursor):
+        post(node.client.entity("brief", name), 3)
+        return revisions(node.client.entity("brief", name), after=cursor)
+
+    with serving(url) as node, ThreadPoolExecutor(8) as pool:
+        cursors = list(pool.map(begin, names))
+    with serving(url) as node, ThreadPoolExecutor(8) as pool:
+        assert list(pool.map(resume, names, cursors)) == [[3]] * count
+
+
 def test_readers_share_a_cursor_until_a_later_revision_is_missing(store):
     with serving(store) as node, ThreadPoolExecutor(8) as pool:
         brief = node.client.entity("brief", "shared")
