@@ -114,9 +114,11 @@ class SHARDBUS_EXPORT Node {
   }
 
   // Waits until the node is an up member of a deciding cluster with at least `members` up members,
-  // every shard of every hosted type has an owner, no move is open, and new subscriptions of those
-  // types have begun. One that wants every event holds it up for at most two seconds, because it
-  // reports what it has missed. Errors: timeout, stopped, would_deadlock.
+  // every shard of every hosted type has an owner, and no move is open. New releases of those types
+  // are then stored, unless the store has failed, and their new subscriptions have begun. One that
+  // wants every event holds it up for at most two seconds, because it reports what it has missed.
+  // Errors: timeout, stopped, would_deadlock, and config_mismatch if a hosted type conflicts with a
+  // release that `host` did not know of yet.
   Status wait_ready(milliseconds timeout, std::uint32_t members = 1) const;
   // Waits until the entities that have started or passivated here so far are recorded in the store
   // of remembered ids. Errors: store_unavailable, timeout, stopped, would_deadlock.

@@ -78,6 +78,7 @@ void TestCluster::start_at(std::chrono::system_clock::time_point time) {
 
 Status TestCluster::deploy(std::vector<EntityType> types) {
   Node::Impl& node = *node_.impl_;
+  (void)node.core->wait_ready(timeout_, 1);  // so that its releases are stored as the earlier ones
   for (EntityType& type : types) {
     if (std::ranges::count(types, type.name, &EntityType::name) > 1)
       return {Errc::invalid_argument, "type " + type.name + " is listed twice; deploy one release"};

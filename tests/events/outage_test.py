@@ -132,6 +132,28 @@ def cart(*fields):
 
 
 @pytest.mark.full
+def test_a_sole_host_that_rejoins_serves_although_a_canary_was_never_stored(server):
+    with Site(server) as site:
+        a = site.bring_up()
+        site.add("b")
+        c = site.add("c")
+        site.worker(c, [cart()])
+        site.wait(types=["cart"])
+        entity = a.client.entity("cart", "")
+        assert entity.ask("add", timeout=TIMEOUT) == 1
+        a.ctl_json("store", "move", "cart", "--to", "second", "--store", site.url)
+        assert entity.ask("add", timeout=TIMEOUT) == 2
+        site.allow_first(False)
+        with shardbus.Worker(c.address, [cart("coupon")]):
+            pass
+        c.pause()
+        wait_until(lambda: len(a.admin("members")) == 2, "c is removed")
+        c.resume()
+        site.wait(types=["cart"])
+        assert entity.ask("add", timeout=TIMEOUT) == 3
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("upgraded", [False, True])
 def test_a_sole_host_that_rejoins_serves_unless_it_has_missed_a_release(server, upgraded):
     def add(timeout=TIMEOUT):

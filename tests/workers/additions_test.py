@@ -315,6 +315,24 @@ def test_a_renamed_field_is_noticed_when_its_host_attaches(deploy, style):
     assert "recovery_failed" not in site.nodes.log()
 
 
+@pytest.mark.parametrize("shape", ["three-durable"])
+def test_a_release_keeps_its_place_if_its_worker_leaves_before_it_is_stored(deploy, postgres):
+    site = Site(deploy(), "define")
+    site.turns = itertools.repeat(0)
+    url = site.nodes.flags[site.nodes.flags.index("--store") + 1]
+    postgres.sql("WITH histories AS (INSERT INTO shardbus.types (cluster, name, layout) "
+                 "VALUES ('shardbus', '$releases', '1') RETURNING type) "
+                 "INSERT INTO shardbus.leases (type, shard, epoch, expires_ms, owner) "
+                 "SELECT type, 0, 1, 9e15, 1 FROM histories", url)
+    for release in ("first", "next"):
+        worker = site.launch(release)
+        worker.wait_for_log("serving purse")
+        stop(worker)
+    postgres.sql("UPDATE shardbus.leases SET expires_ms = 0 WHERE owner = 1", url)
+    site.replace(site.join("next"), "first")
+    assert set(site.each("add", 1)) == {1}
+
+
 @pytest.mark.parametrize("shape", ["one-durable"])
 @pytest.mark.parametrize("before, release, text", [
     ("state", "retyped", "`total` as duration instead of int"),

@@ -1,4 +1,4 @@
-// The releases of one type, in the order in which the cluster first saw them.
+// The releases of one type, in the order in which they were first stored.
 #pragma once
 
 #include <optional>

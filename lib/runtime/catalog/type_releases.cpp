@@ -8,6 +8,11 @@ bool TypeReleases::set_own(std::vector<Profile> profiles,
   own_profiles_ = std::move(profiles);
   own_ = std::move(descriptions);
   own_since_ms_ = now_ms;
+  for (const release::DescriptionPtr& own : own_) {
+    if (history_.is_live(own->digest)) continue;
+    arrivals_.push_back({own, stored_.revision});
+    store_failed_ = false;
+  }
   rebuild();
   return true;
 }
@@ -88,6 +93,7 @@ void TypeReleases::extend_history(const std::set<std::uint64_t>& in_use) {
   unstored_ = !lost_.empty();
   for (const release::Release& one : lost_)
     history_.add(one.description, stored_.revision + 1, one.since_ms, in_use);
+  add_arrivals(in_use);
   held_back_.clear();
   for (const release::DescriptionPtr& own : own_) {
     const bool is_new = !history_.may_write(own->digest);
@@ -99,12 +105,28 @@ void TypeReleases::extend_history(const std::set<std::uint64_t>& in_use) {
     const release::Release* const stored = stored_.history.find(own->digest);
     const bool unread = stored != nullptr && others_.oldest_revision != 0 &&
                         others_.oldest_revision < stored->revision;
-    if (!current_ || is_new || unread) held_back_.insert(own->digest);
+    const bool has_arrived = std::ranges::contains(arrivals_, own->digest, &Arrival::digest);
+    if (!current_ || is_new || has_arrived || unread) held_back_.insert(own->digest);
   }
   if (!is_durable()) {
     stored_.history = history_;
+    arrivals_.clear();
     unstored_ = false;
   }
+}
+
+void TypeReleases::add_arrivals(const std::set<std::uint64_t>& in_use) {
+  for (Arrival& one : std::exchange(arrivals_, {})) {
+    const release::Release* const known = history_.find(one.digest());
+    // One that was retired after its arrival stays so.
+    const bool is_stored = known != nullptr && (!known->retired || known->revision > one.revision);
+    if (is_stored || !refusal(*one.description).empty()) continue;
+    history_.add(one.description, stored_.revision + 1, own_since_ms_, in_use);
+    arrivals_.push_back(std::move(one));
+  }
+  // The history is bounded, and what it has forgotten will never be stored.
+  std::erase_if(arrivals_, [this](const Arrival& one) { return !history_.is_live(one.digest()); });
+  unstored_ |= !arrivals_.empty();
 }
 
 void TypeReleases::find_gaps(const std::set<std::uint64_t>& in_use) {
@@ -126,7 +148,8 @@ void TypeReleases::find_gaps(const std::set<std::uint64_t>& in_use) {
 bool TypeReleases::is_outdated() const {
   if (!is_durable()) return false;
   if (doubted_ || awaits_read()) return true;
-  if (!current_) return is_hosted() || others_.newest_revision != 0 || stored_.revision != 0;
+  if (!current_)
+    return is_hosted() || unstored_ || others_.newest_revision != 0 || stored_.revision != 0;
   const bool behind = others_.oldest_revision != 0 && others_.oldest_revision < stored_.revision;
   return others_.newest_revision > stored_.revision || (is_hosted() && behind) ||
          unknown_release() != 0;

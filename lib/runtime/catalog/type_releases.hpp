@@ -9,9 +9,9 @@
 
 namespace shardbus::runtime {
 
-// The history is the stored one, followed by the releases of this node's hosts that are not stored
-// yet. A durable type's host runs nothing until its release is stored and the other hosting nodes
-// have read that, so none of them is surprised by its data or messages.
+// The history is the stored one, followed by the releases that this node has accepted and not yet
+// stored, in the order of their arrival. A durable type's host runs nothing until its release is
+// stored and the other hosting nodes have read that, so none is surprised by its data or messages.
 class TypeReleases {
  public:
   struct Stored {
@@ -46,9 +46,11 @@ class TypeReleases {
   bool end_read(bool succeeded) {
     const bool awaited = awaits_read();
     (succeeded ? reads_.succeeded : reads_.failed) = reads_.begun;
+    store_failed_ |= !succeeded;
     return awaited;
   }
   void on_written(Stored stored);
+  void on_write_failed() { store_failed_ = true; }
   // For a history that is not stored: that of a type in memory, or one that the store cannot keep.
   void learn(release::DescriptionPtr description, std::int64_t now_ms);
   void keep_in_memory();
@@ -64,6 +66,15 @@ class TypeReleases {
     return is_durable() && reads_.demanded > reads_.succeeded;
   }
   [[nodiscard]] bool has_unstored() const { return unstored_; }
+  // What the store has; null unless that has been read, and has lost no release.
+  [[nodiscard]] const Stored* as_stored() const {
+    return is_current() && lost_.empty() ? &stored_ : nullptr;
+  }
+  // Whether a new release has yet to get its place in the stored history. False if the store has
+  // failed since it arrived, because an outage does not keep a node from being ready.
+  [[nodiscard]] bool is_storing_arrivals() const {
+    return is_durable() && !arrivals_.empty() && !store_failed_;
+  }
   // 0 unless it has been read from the store.
   [[nodiscard]] std::uint64_t revision() const { return is_current() ? stored_.revision : 0; }
   // The latest that this node has read or hears of.
@@ -116,8 +127,15 @@ class TypeReleases {
   }
 
  private:
+  struct Arrival {
+    release::DescriptionPtr description;
+    std::uint64_t revision = 0;  // of the stored history at that time
+    [[nodiscard]] std::uint64_t digest() const { return description->digest; }
+  };
+
   void rebuild();
   void extend_history(const std::set<std::uint64_t>& in_use);
+  void add_arrivals(const std::set<std::uint64_t>& in_use);
   void find_gaps(const std::set<std::uint64_t>& in_use);
 
   Stored stored_;
@@ -125,10 +143,13 @@ class TypeReleases {
     std::uint64_t demanded = 0, begun = 0, succeeded = 0, failed = 0;
   } reads_;
   bool current_ = false, durable_ = false, in_memory_ = false, unstored_ = false, sole_ = true,
-       doubted_ = false;
+       doubted_ = false, store_failed_ = false;
   std::vector<Profile> own_profiles_;
   std::vector<release::DescriptionPtr> own_;
   std::vector<release::Release> lost_;  // by a database that went back in time
+  // Those that are not live in the stored history. One stays although its hosts leave, or a later
+  // release would be stored as the earlier one, and a rollback to this one would be refused.
+  std::vector<Arrival> arrivals_;
   std::int64_t own_since_ms_ = 0;
   Others others_;
   release::History history_;

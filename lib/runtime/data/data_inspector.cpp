@@ -51,13 +51,26 @@ std::string DataInspector::unsettled() const {
   std::string why = parts_.shards.unsettled();
   const Subscriptions* const subscriptions =
       parts_.storage ? parts_.storage->subscriptions() : nullptr;
-  if (subscriptions == nullptr) return why;
   for (std::uint32_t i = 0; why.empty() && i < parts_.catalog.size(); ++i) {
     const TypeInfo& type = parts_.catalog.at(i);
-    if (type.local && !type.refused && type.description != nullptr)
+    if (!type.local || type.refused || type.description == nullptr) continue;
+    if (type.releases->is_storing_arrivals()) {
+      why = "this release of " + type.name + " is not stored yet";
+    } else if (subscriptions != nullptr) {
       why = subscriptions->judge_host(type.name, *type.description).why;
+    }
   }
   return why;
+}
+
+Status DataInspector::late_refusal() const {
+  for (std::uint32_t i = 0; i < parts_.catalog.size(); ++i) {
+    const TypeInfo& type = parts_.catalog.at(i);
+    if (!type.local || type.description == nullptr) continue;
+    if (Status checked = parts_.catalog.check_release(type.name, *type.description); !checked)
+      return checked;
+  }
+  return {};
 }
 
 DataStatus DataInspector::status() {

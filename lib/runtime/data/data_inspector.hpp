@@ -49,8 +49,10 @@ class DataInspector {
   [[nodiscard]] milliseconds uptime() const {
     return std::chrono::duration_cast<milliseconds>(parts_.context.now - parts_.born);
   }
-  // Why some shard cannot be reached at once, or a subscriber in this process has not begun.
+  // Why some shard cannot be reached at once, or a host in this process has not begun.
   [[nodiscard]] std::string unsettled() const;
+  // config_mismatch for a type of this process that conflicts with a release read since `host`.
+  [[nodiscard]] Status late_refusal() const;
   [[nodiscard]] DataStatus status();
   [[nodiscard]] Marks marks() const;  // of all its regions and routes, too
 

@@ -135,8 +135,7 @@ void ReleaseKeeper::read() {
 void ReleaseKeeper::succeed(const ReleaseKeeper& former) {
   inherited_ = former.inherited_;
   for (const auto& [type, releases] : former.parts_.catalog.releases()) {
-    if (releases.is_current() && !releases.has_unstored())
-      inherited_[type] = {releases.history(), releases.revision()};
+    if (const TypeReleases::Stored* const stored = releases.as_stored()) inherited_[type] = *stored;
   }
 }
 
@@ -197,6 +196,7 @@ void ReleaseKeeper::on_written(const ReleaseStore::Histories& written, const Sta
     } else if (outcome.cause() == kCauseRowRefused) {
       give_up_storing(name, outcome);
     } else {
+      if (outcome.code() != Errc::busy) parts_.catalog.change_releases(name).on_write_failed();
       unchecked_.insert(name);
     }
   }

@@ -502,11 +502,16 @@ Status NodeCore::wait_ready(milliseconds timeout, std::uint32_t members) const {
   if (transport::Reactor::inside_pass()) {
     return {Errc::would_deadlock, "wait_ready() inside a callback or handler"};
   }
-  return readiness_.wait(timeout, members, [this] {
+  Status refusal;
+  const Status ready = readiness_.wait(timeout, members, [&] {
     std::string why;
-    link_->run_and_wait([&](DataPlane& plane) { why = plane.inspect().unsettled(); });
+    link_->run_and_wait([&](DataPlane& plane) {
+      refusal = plane.inspect().late_refusal();
+      if (refusal) why = plane.inspect().unsettled();
+    });
     return why;
   });
+  return refusal ? ready : refusal;
 }
 
 Status NodeCore::leave(milliseconds deadline) {
