@@ -8,11 +8,6 @@ bool TypeReleases::set_own(std::vector<Profile> profiles,
   own_profiles_ = std::move(profiles);
   own_ = std::move(descriptions);
   own_since_ms_ = now_ms;
-  for (const release::DescriptionPtr& own : own_) {
-    if (history_.is_live(own->digest)) continue;
-    arrivals_.push_back({own, stored_.revision});
-    store_failed_ = false;
-  }
   rebuild();
   return true;
 }
@@ -98,6 +93,10 @@ void TypeReleases::extend_history(const std::set<std::uint64_t>& in_use) {
   for (const release::DescriptionPtr& own : own_) {
     const bool is_new = !history_.may_write(own->digest);
     if (is_new && refusal(*own).empty()) {
+      if (!history_.is_live(own->digest)) {
+        arrivals_.push_back({own, stored_.revision});
+        store_failed_ = false;
+      }
       history_.add(own, stored_.revision + 1, own_since_ms_, in_use);
       unstored_ = true;
     }

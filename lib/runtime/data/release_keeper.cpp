@@ -103,7 +103,9 @@ void ReleaseKeeper::refuse_hosts(TypeInfo& type) {
 void ReleaseKeeper::read() {
   std::vector<std::string> types;
   for (const auto& [name, releases] : parts_.catalog.releases()) {
-    if (releases.is_outdated() || unchecked_.contains(name)) types.push_back(name);
+    // Nothing is written while a type is unchecked, so only a read shows the others an outage.
+    if (releases.is_outdated() || unchecked_.contains(name) || releases.is_storing_arrivals())
+      types.push_back(name);
   }
   if (types.empty()) return;
   for (const std::string& type : types) parts_.catalog.begin_reading_releases(type);

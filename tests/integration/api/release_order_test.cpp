@@ -1,6 +1,7 @@
 // A node is ready only when its releases are stored, so they count in the order of their starts.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 #include <shardbus/define.hpp>
 #include <shardbus/node.hpp>
@@ -26,6 +27,71 @@ struct SecondWallet {
     std::string owner;
     MSGPACK_DEFINE_MAP(balance, owner)
   } state;
+};
+
+struct FirstPurse : FirstWallet {
+  static constexpr auto kDefinition = define("purse");
+};
+struct SecondPurse : SecondWallet {
+  static constexpr auto kDefinition = define("purse");
+};
+struct Till : FirstWallet {
+  static constexpr auto kDefinition = define("till");
+};
+
+// A memory store whose loads and leases can be made to fail. It names the types from the start.
+class Outage final : public Store {
+ public:
+  void begin() { down_ = true; }
+
+  void acquire(store::Owner owner, milliseconds duration, std::vector<store::LeaseRequest> requests,
+               Done<Timed<store::Lease>> done) override {
+    if (down_) return done(Status(Errc::store_unavailable));
+    inner_->acquire(std::move(owner), duration, std::move(requests), std::move(done));
+  }
+  void load(std::vector<store::EntityKey> keys,
+            Done<std::vector<store::StoredEntity>> done) override {
+    if (down_) return done(Status(Errc::store_unavailable));
+    inner_->load(std::move(keys), std::move(done));
+  }
+  void renew(milliseconds duration, std::vector<store::Fence> fences,
+             Done<Timed<store::Outcome>> done) override {
+    inner_->renew(duration, std::move(fences), std::move(done));
+  }
+  void commit(std::shared_ptr<const store::Commit> commit,
+              Done<std::vector<store::Outcome>> done) override {
+    inner_->commit(std::move(commit), std::move(done));
+  }
+  void find_operations(std::vector<store::OperationKey> keys,
+                       Done<std::vector<std::optional<store::Operation>>> done) override {
+    inner_->find_operations(std::move(keys), std::move(done));
+  }
+  void find_due(store::DueQuery query, Done<std::vector<std::string>> done) override {
+    inner_->find_due(std::move(query), std::move(done));
+  }
+  void events(store::EntityKey key, std::uint64_t after_revision, std::uint32_t limit,
+              Done<std::vector<store::Event>> done) override {
+    inner_->events(std::move(key), after_revision, limit, std::move(done));
+  }
+  void dead_letters(std::uint64_t after_number, std::uint32_t limit,
+                    Done<std::vector<store::DeadLetter>> done) override {
+    inner_->dead_letters(after_number, limit, std::move(done));
+  }
+  void remove_dead_letters(std::uint64_t to_number, Done<std::uint64_t> done) override {
+    inner_->remove_dead_letters(to_number, std::move(done));
+  }
+  void summarize(Done<std::vector<store::TypeSummary>> done) override {
+    inner_->summarize(std::move(done));
+  }
+  [[nodiscard]] store::Description describe() const override {
+    store::Description description = inner_->describe();
+    description.types = {"purse", "wallet"};
+    return description;
+  }
+
+ private:
+  std::shared_ptr<Store> inner_ = open_store({.url = "memory"}, "shardbus").value();
+  std::atomic<bool> down_ = false;
 };
 
 class ReleaseOrder : public testing::Test {
@@ -55,8 +121,7 @@ class ReleaseOrder : public testing::Test {
     ASSERT_TRUE(granted.get_future().get());
   }
 
- private:
-  std::shared_ptr<Store> store_ = open_store({.url = "memory"}, "shardbus").value();
+  std::shared_ptr<Outage> store_ = std::make_shared<Outage>();
 };
 
 TEST_F(ReleaseOrder, ANodeIsNotReadyBeforeItsReleaseIsStored) {
@@ -79,6 +144,19 @@ TEST_F(ReleaseOrder, AConflictWithAReleaseStoredSinceTheStartEndsTheWait) {
   const Status ready = node.wait_ready(60s);
   EXPECT_EQ(ready.code(), Errc::config_mismatch);
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "removes the state field `owner`", ready.text());
+}
+
+TEST_F(ReleaseOrder, AnOutageEndsTheWaitForEachType) {
+  run_once<FirstPurse>().check();
+  run_once<FirstWallet>().check();
+  Node node = start();
+  node.host<Till>({.shard_count = 1}).check();
+  node.wait_ready(60s).check();  // it has read the histories of the other two as well
+  store_->begin();
+  node.host<SecondPurse>({.shard_count = 1}).check();
+  EXPECT_EQ(node.wait_ready(60s).text(), "");
+  node.host<SecondWallet>({.shard_count = 1}).check();
+  EXPECT_EQ(node.wait_ready(60s).text(), "");
 }
 
 }  // namespace release_order_test

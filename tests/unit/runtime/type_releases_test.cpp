@@ -74,6 +74,16 @@ TEST_F(Arrivals, IncludeARetiredReleaseUnlessItIsRetiredAgain) {
   EXPECT_EQ(live(), Digests{first_->digest});
 }
 
+TEST_F(Arrivals, IncludeOneThatTurnsOutToBeRetired) {
+  release::History history = release::history_of({first_, second_});
+  history.retire(second_->digest, 2);
+  host({second_});
+  read(history, 2);
+  EXPECT_TRUE(releases_.is_storing_arrivals());
+  host({});
+  EXPECT_EQ(live(), (Digests{first_->digest, second_->digest}));
+}
+
 TEST_F(Arrivals, AreAwaitedUntilTheStoreFailsAfterThem) {
   const auto fail_to_read = [this] {
     releases_.begin_read();
