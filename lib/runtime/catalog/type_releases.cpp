@@ -1,6 +1,15 @@
 #include "runtime/catalog/type_releases.hpp"
 
 namespace shardbus::runtime {
+namespace {
+
+// A leaving host has no profile. Nor may one that comes when the list is full.
+bool is_draining(const std::vector<Profile>& profiles, std::uint64_t digest) {
+  return profiles.size() < Workforce::kProfilesMax &&
+         !std::ranges::contains(profiles, digest, &Profile::release);
+}
+
+}  // namespace
 
 bool TypeReleases::set_own(std::vector<Profile> profiles,
                            std::vector<release::DescriptionPtr> descriptions, std::int64_t now_ms) {
@@ -91,6 +100,9 @@ void TypeReleases::extend_history(const std::set<std::uint64_t>& in_use) {
   add_arrivals(in_use);
   held_back_.clear();
   for (const release::DescriptionPtr& own : own_) {
+    // A release can be retired while its last host finishes its turns, which must not revive it.
+    const release::Release* const known = history_.find(own->digest);
+    if (known != nullptr && known->retired && is_draining(own_profiles_, own->digest)) continue;
     const bool is_new = !history_.may_write(own->digest);
     if (is_new && refusal(*own).empty()) {
       if (!history_.is_live(own->digest)) {
@@ -107,6 +119,9 @@ void TypeReleases::extend_history(const std::set<std::uint64_t>& in_use) {
     const bool has_arrived = std::ranges::contains(arrivals_, own->digest, &Arrival::digest);
     if (!current_ || is_new || has_arrived || unread) held_back_.insert(own->digest);
   }
+  // The history is bounded, and what it has forgotten will never be stored.
+  std::erase_if(arrivals_, [this](const Arrival& one) { return !history_.is_live(one.digest()); });
+  unstored_ |= !arrivals_.empty();
   if (!is_durable()) {
     stored_.history = history_;
     arrivals_.clear();
@@ -123,9 +138,6 @@ void TypeReleases::add_arrivals(const std::set<std::uint64_t>& in_use) {
     history_.add(one.description, stored_.revision + 1, own_since_ms_, in_use);
     arrivals_.push_back(std::move(one));
   }
-  // The history is bounded, and what it has forgotten will never be stored.
-  std::erase_if(arrivals_, [this](const Arrival& one) { return !history_.is_live(one.digest()); });
-  unstored_ |= !arrivals_.empty();
 }
 
 void TypeReleases::find_gaps(const std::set<std::uint64_t>& in_use) {

@@ -21,7 +21,13 @@ class Arrivals : public ::testing::Test {
       fields += R"(, [")" + std::string(1, letter) + R"(", "int", true])";
     return release::with_fields(fields, R"(, "defined": true)");
   }
-  void host(std::vector<release::DescriptionPtr> own) { releases_.set_own({}, std::move(own), 0); }
+  void host(std::vector<release::DescriptionPtr> own) {
+    std::vector<Profile> profiles;
+    profiles.reserve(own.size());
+    for (const auto& one : own) profiles.push_back({.release = one->digest});
+    releases_.set_own(std::move(profiles), std::move(own), 0);
+  }
+  void drain(release::DescriptionPtr last) { releases_.set_own({}, {std::move(last)}, 0); }
   void read(release::History history, std::uint64_t revision) {
     releases_.begin_read();
     releases_.end_read(true);
@@ -72,6 +78,43 @@ TEST_F(Arrivals, IncludeARetiredReleaseUnlessItIsRetiredAgain) {
   history.retire(second_->digest, 4);
   read(history, 4);
   EXPECT_EQ(live(), Digests{first_->digest});
+}
+
+TEST_F(Arrivals, GiveWayToARepeatedRetirement) {
+  release::History history = release::history_of({first_, second_});
+  history.retire(second_->digest, 2);
+  read(history, 2);
+  host({second_});
+  host({});
+  history.retire(second_->digest, 3);
+  read(history, 3);
+  EXPECT_EQ(live(), Digests{first_->digest});
+}
+
+TEST_F(Arrivals, LeaveOutAReleaseThatIsRetiredWhileItsLastHostDrains) {
+  release::History history = release::history_of({first_, second_});
+  read(history, 1);
+  host({second_});
+  drain(second_);
+  history.retire(second_->digest, 2);
+  read(history, 2);
+  EXPECT_EQ(live(), Digests{first_->digest});
+  EXPECT_TRUE(releases_.may_serve(second_->digest));
+  host({second_});
+  EXPECT_EQ(live(), (Digests{first_->digest, second_->digest}));
+}
+
+TEST_F(Arrivals, KeepTheirOrderBeyondTheLimitOfTheHistory) {
+  read({}, 0);
+  Digests expected;
+  for (std::size_t i = 0; i <= release::History::kReleasesMax; ++i) {
+    const auto one = release::with_fields(R"(["f)" + std::to_string(i) + R"(", "int", true])");
+    host({one});
+    if (i > 0) expected.push_back(one->digest);
+  }
+  write();
+  EXPECT_EQ(live(), expected);
+  EXPECT_FALSE(releases_.has_unstored());
 }
 
 TEST_F(Arrivals, IncludeOneThatTurnsOutToBeRetired) {
