@@ -55,7 +55,8 @@ std::string DataInspector::unsettled() const {
     const TypeInfo& type = parts_.catalog.at(i);
     if (!type.local || type.refused || type.description == nullptr) continue;
     if (type.releases->is_storing_arrivals()) {
-      why = "this release of " + type.name + " is not stored yet";
+      why = "this release of " + type.name +
+            " is not stored yet; check that the store answers, and wait longer";
     } else if (subscriptions != nullptr) {
       why = subscriptions->judge_host(type.name, *type.description).why;
     }

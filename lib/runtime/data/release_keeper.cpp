@@ -104,8 +104,9 @@ void ReleaseKeeper::read() {
   std::vector<std::string> types;
   for (const auto& [name, releases] : parts_.catalog.releases()) {
     // Nothing is written while a type is unchecked, so only a read shows the others an outage.
-    if (releases.is_outdated() || unchecked_.contains(name) || releases.is_storing_arrivals())
-      types.push_back(name);
+    // At other times they stay out, because a store may return only the first types of a read.
+    const bool probes_outage = read_failed_ && releases.is_storing_arrivals();
+    if (releases.is_outdated() || unchecked_.contains(name) || probes_outage) types.push_back(name);
   }
   if (types.empty()) return;
   for (const std::string& type : types) parts_.catalog.begin_reading_releases(type);

@@ -223,7 +223,10 @@ Status NodeCore::open() {
   control_ = std::make_unique<ControlLoop>(context_, std::move(*gossip), *link_, log_, readiness_,
                                            std::move(control),
                                            [this](const NodeInfo& self) { renew(self); });
-  link_->install(make_plane(info_));
+  std::unique_ptr<DataPlane> plane = make_plane(info_);
+  for (const auto& [type, stored] : stored_releases_)
+    plane->parts().catalog.presume_releases(type, stored);
+  link_->install(std::move(plane));
   control_->start();
   ports_.start(*link_);
   return {};
@@ -280,8 +283,6 @@ std::unique_ptr<DataPlane> NodeCore::make_plane(const NodeInfo& self) {
   ports_.configure(config);
   auto plane = std::make_unique<DataPlane>(std::move(config), *link_, *control_, weak_from_this(),
                                            pool_.get());
-  for (const auto& [type, stored] : stored_releases_)
-    plane->parts().catalog.presume_releases(type, stored);
   plane->cluster().set_joining(true);  // a call can come before the driver's first step
   return plane;
 }
@@ -297,6 +298,12 @@ void NodeCore::renew(const NodeInfo& self) {
   link_->replace(make_plane(self), [&](std::unique_ptr<DataPlane> old) {
     link_->plane().front().set_policy(access_.policy());  // it may have been reloaded meanwhile
     for (EntityType& type : types) (void)link_->plane().host(std::move(type));
+    // This comes second, so that a conflict only holds a type back until the history is read.
+    for (auto& [type, stored] : stored_releases_) {
+      const TypeReleases::Stored* const read = old->parts().catalog.releases().at(type).as_stored();
+      if (read != nullptr) stored = *read;
+      link_->plane().parts().catalog.presume_releases(type, stored);
+    }
     old->retire("the node lost its place in the cluster");
     link_->plane().count_on(*old);
     link_->plane().parts().catalog.announce();  // behind any list that the old plane has queued

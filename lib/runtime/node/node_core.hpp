@@ -102,7 +102,7 @@ class NodeCore final : public NodeMessenger, public std::enable_shared_from_this
   // alive.
   std::shared_ptr<Store> store_;
   std::shared_ptr<RememberStore> remembered_;
-  ReleaseStore::Histories stored_releases_;  // when the node started
+  ReleaseStore::Histories stored_releases_;  // when the node started or last rejoined
   Readiness readiness_;
   transport::ZmqContext context_;
   NodeAccess access_{options_, context_, log_};

@@ -7,10 +7,13 @@
 #include <shardbus/node.hpp>
 #include <shardbus/store.hpp>
 
+#include "durable_fixture.hpp"
+
 namespace release_order_test {
 
 using namespace shardbus;
 using namespace std::chrono_literals;
+using test::eventually;
 
 struct FirstWallet {
   static constexpr auto kDefinition = define("wallet");
@@ -29,6 +32,19 @@ struct SecondWallet {
   } state;
 };
 
+struct Balance {};
+
+// It extends the first release, and conflicts with the second.
+struct ThirdWallet {
+  static constexpr auto kDefinition = define("wallet", method<Balance, std::int64_t>("balance"));
+  struct State {
+    std::int64_t balance = 7;
+    std::string note;
+    MSGPACK_DEFINE_MAP(balance, note)
+  } state;
+  [[nodiscard]] std::int64_t handle(const Balance& /*message*/) const { return state.balance; }
+};
+
 struct FirstPurse : FirstWallet {
   static constexpr auto kDefinition = define("purse");
 };
@@ -43,15 +59,27 @@ struct Till : FirstWallet {
 class Outage final : public Store {
  public:
   void begin() { down_ = true; }
+  // From now on, each load returns only its first entity, as the interface allows.
+  void shorten_loads() { is_short_ = true; }
+  [[nodiscard]] int refused_leases() const { return refused_leases_; }
+  [[nodiscard]] int short_loads() const { return short_loads_; }
 
   void acquire(store::Owner owner, milliseconds duration, std::vector<store::LeaseRequest> requests,
                Done<Timed<store::Lease>> done) override {
     if (down_) return done(Status(Errc::store_unavailable));
-    inner_->acquire(std::move(owner), duration, std::move(requests), std::move(done));
+    auto counted = [this, then = std::move(done)](Result<Timed<store::Lease>> leases) mutable {
+      if (leases && !leases->results.front().granted) ++refused_leases_;
+      then(std::move(leases));
+    };
+    inner_->acquire(std::move(owner), duration, std::move(requests), std::move(counted));
   }
   void load(std::vector<store::EntityKey> keys,
             Done<std::vector<store::StoredEntity>> done) override {
     if (down_) return done(Status(Errc::store_unavailable));
+    if (is_short_ && keys.size() > 1) {
+      keys.resize(1);
+      ++short_loads_;
+    }
     inner_->load(std::move(keys), std::move(done));
   }
   void renew(milliseconds duration, std::vector<store::Fence> fences,
@@ -90,16 +118,20 @@ class Outage final : public Store {
   }
 
  private:
+  std::atomic<bool> down_ = false, is_short_ = false;
+  std::atomic<int> refused_leases_ = 0, short_loads_ = 0;
   std::shared_ptr<Store> inner_ = open_store({.url = "memory"}, "shardbus").value();
-  std::atomic<bool> down_ = false;
 };
 
 class ReleaseOrder : public testing::Test {
  protected:
-  Node start() {
+  Node start(std::vector<std::string> seeds = {}) {
     NodeOptions options{.listen = "tcp://127.0.0.1:0"};
+    options.seeds = std::move(seeds);
     options.failure_timeout = options.stable_after = 60s;
-    options.log = [](LogLevel, std::string_view, std::string_view) {};
+    options.log = [this](LogLevel, std::string_view event, std::string_view) {
+      if (event == "membership.down_self") was_downed_ = true;
+    };
     options.store.custom = store_;
     return Node::start(std::move(options)).value();
   }
@@ -121,6 +153,12 @@ class ReleaseOrder : public testing::Test {
     ASSERT_TRUE(granted.get_future().get());
   }
 
+  static void administer(const Node& node, const char* method,
+                         const std::map<std::string, std::string>& request) {
+    node.entity("$node", "").ask<void>(method, request, 60s).value();
+  }
+
+  std::atomic<bool> was_downed_ = false;
   std::shared_ptr<Outage> store_ = std::make_shared<Outage>();
 };
 
@@ -157,6 +195,38 @@ TEST_F(ReleaseOrder, AnOutageEndsTheWaitForEachType) {
   EXPECT_EQ(node.wait_ready(60s).text(), "");
   node.host<SecondWallet>({.shard_count = 1}).check();
   EXPECT_EQ(node.wait_ready(60s).text(), "");
+}
+
+TEST_F(ReleaseOrder, ShortLoadsReachEachTypeAfterARefusedWrite) {
+  run_once<FirstPurse>().check();
+  run_once<FirstWallet>().check();
+  Node node = start();
+  node.host<Till>({.shard_count = 1}).check();
+  node.wait_ready(60s).check();
+  hold_histories(1h);
+  node.host<SecondPurse>({.shard_count = 1}).check();
+  node.host<SecondWallet>({.shard_count = 1}).check();
+  const int refused = store_->refused_leases();
+  ASSERT_TRUE(eventually([&] { return store_->refused_leases() > refused + 1; }));
+  store_->shorten_loads();
+  ASSERT_TRUE(eventually([&] { return store_->short_loads() > 0; }));
+  hold_histories(1ms);
+  EXPECT_EQ(node.wait_ready(60s).text(), "");
+}
+
+TEST_F(ReleaseOrder, ARejoinKeepsATypeThatConflictsWithAReleaseRetiredSinceTheStart) {
+  run_once<FirstWallet>().check();
+  run_once<SecondWallet>().check();
+  const Node first = start();
+  Node node = start({first.listen_address()});
+  node.wait_ready(60s, 2).check();
+  administer(node, "retire_release", {{"type", "wallet"}, {"release", "2"}});
+  node.host<ThirdWallet>({.shard_count = 1}).check();
+  node.wait_ready(60s, 2).check();
+  administer(first, "down", {{"node", node.name()}});
+  ASSERT_TRUE(eventually([this] { return was_downed_.load(); }));
+  const auto wallet = first.entity<ThirdWallet>("a");
+  EXPECT_TRUE(eventually([&wallet] { return wallet.ask(Balance{}).value_or(-1) == 7; }));
 }
 
 }  // namespace release_order_test
