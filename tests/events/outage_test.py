@@ -131,18 +131,24 @@ def cart(*fields):
     return Cart
 
 
+def fill_cart_in_second_database(site):
+    """Returns the first of three nodes, and the only one that hosts the cart."""
+    a = site.bring_up()
+    site.add("b")
+    c = site.add("c")
+    site.worker(c, [cart()])
+    site.wait(types=["cart"])
+    entity = a.client.entity("cart", "")
+    assert entity.ask("add", timeout=TIMEOUT) == 1
+    a.ctl_json("store", "move", "cart", "--to", "second", "--store", site.url)
+    assert entity.ask("add", timeout=TIMEOUT) == 2
+    return a, c
+
+
 @pytest.mark.full
 def test_a_sole_host_that_rejoins_serves_although_a_canary_was_never_stored(server):
     with Site(server) as site:
-        a = site.bring_up()
-        site.add("b")
-        c = site.add("c")
-        site.worker(c, [cart()])
-        site.wait(types=["cart"])
-        entity = a.client.entity("cart", "")
-        assert entity.ask("add", timeout=TIMEOUT) == 1
-        a.ctl_json("store", "move", "cart", "--to", "second", "--store", site.url)
-        assert entity.ask("add", timeout=TIMEOUT) == 2
+        a, c = fill_cart_in_second_database(site)
         site.allow_first(False)
         with shardbus.Worker(c.address, [cart("coupon")]):
             pass
@@ -150,7 +156,7 @@ def test_a_sole_host_that_rejoins_serves_although_a_canary_was_never_stored(serv
         wait_until(lambda: len(a.admin("members")) == 2, "c is removed")
         c.resume()
         site.wait(types=["cart"])
-        assert entity.ask("add", timeout=TIMEOUT) == 3
+        assert a.client.entity("cart", "").ask("add", timeout=TIMEOUT) == 3
 
 
 @pytest.mark.full
@@ -160,14 +166,7 @@ def test_a_sole_host_that_rejoins_serves_unless_it_has_missed_a_release(server, 
         return a.client.entity("cart", "").ask_future("add", timeout=timeout)
 
     with Site(server) as site:
-        a = site.bring_up()
-        site.add("b")
-        c = site.add("c")
-        site.worker(c, [cart()])
-        site.wait(types=["cart"])
-        assert add().result() == 1
-        a.ctl_json("store", "move", "cart", "--to", "second", "--store", site.url)
-        assert add().result() == 2
+        a, c = fill_cart_in_second_database(site)
         c.pause()
         wait_until(lambda: len(a.admin("members")) == 2, "c is removed")
         if upgraded:

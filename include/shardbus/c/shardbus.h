@@ -218,7 +218,8 @@ shardbus_errc shardbus_node_start(const shardbus_node_options* options, shardbus
 shardbus_caller* shardbus_node_caller(shardbus_node* node);
 // The listen address with its real port; valid until the node is closed.
 const char* shardbus_node_address(const shardbus_node* node);
-// Waits until the cluster has `members` nodes and every shard has an owner. Errors: timeout.
+// Waits until the cluster has `members` nodes and every shard has an owner.
+// Errors: timeout, stopped, would_deadlock.
 shardbus_errc shardbus_node_wait_ready(shardbus_node* node, uint32_t timeout_ms, uint32_t members);
 // Reads the access file again. After an error the old rules stay.
 shardbus_errc shardbus_node_reload_access(shardbus_node* node);
