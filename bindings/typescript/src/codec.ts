@@ -41,7 +41,7 @@ export class Codec {
   #tracks?: boolean;
   readonly #converted = new Subjects();
 
-  constructor(private readonly definition: AnyDefinition, private readonly version: number,
+  constructor(private readonly definition: AnyDefinition, readonly version: number,
               durable: boolean, defined: boolean) {
     const { stateShape, eventShape, strictState = false, save } = definition;
     this.stateRules =
@@ -117,8 +117,8 @@ export class Codec {
     return data;
   }
 
-  unpackEvent(version: number, data: Uint8Array): unknown {
-    return this.#read("upgradeEvent", this.eventRules, version, data);
+  unpackEvent(version: number, data: Uint8Array, rules = this.eventRules): unknown {
+    return this.#read("upgradeEvent", rules, version, data);
   }
 
   /** Returns the state after an event. */

@@ -2,8 +2,8 @@ import type { Message } from "./calls.js";
 import * as check from "./checks.js";
 import { ShardbusError } from "./errors.js";
 import {
-  type CommittedEvent, firstPage, Follower, type FollowOptions, type HistoryOptions, type Page,
-  position,
+  type CommittedEvent, type EventReader, eventReader, firstPage, Follower, type FollowOptions,
+  type HistoryOptions, type Page, position, type SourceCodec,
 } from "./follower.js";
 import { discardSlots, isSlotId } from "./id-slots.js";
 import type { Reads } from "./reads.js";
@@ -101,7 +101,7 @@ export function packPayload(value: unknown, rules = PAYLOAD): Uint8Array {
 interface KnownType {
   name: string;
   replies?: ReadonlyMap<string, Rules>;
-  codec?: { eventRules: Rules };
+  codec?: SourceCodec;
 }
 
 /** The address of one entity. `Methods` maps each method to `(payload) => reply`. */
@@ -194,7 +194,7 @@ export class EntityRef<Methods = AnyMethods, Event = unknown> {
     Follower<unknown extends Declared ? Event : NoInfer<ValueOf<Declared>>>;
   follow({ after, eventShape, signal }: FollowOptions = {}): Follower {
     return new Follower(this.#pages(FOLLOW, { after: position("after", after) }, signal),
-      this.#eventRules(eventShape), signal);
+      this.#eventReader(eventShape), signal);
   }
 
   /** Reads one page of events. Large ones make it shorter, so only an empty page is the end. */
@@ -203,7 +203,7 @@ export class EntityRef<Methods = AnyMethods, Event = unknown> {
   async history(options: HistoryOptions = {}): Promise<CommittedEvent[]> {
     const { after, before, limit, eventShape, signal, timeoutMs = 5000 } = options;
     const query = { after: position("after", after), before: position("before", before), limit };
-    return firstPage(this.#pages(HISTORY, query, signal), this.#eventRules(eventShape),
+    return firstPage(this.#pages(HISTORY, query, signal), this.#eventReader(eventShape),
       check.duration("timeoutMs", timeoutMs));
   }
 
@@ -214,9 +214,9 @@ export class EntityRef<Methods = AnyMethods, Event = unknown> {
       `a handler's reference cannot read the events of ${this.type}; use that of a Client`);
   }
 
-  #eventRules(shape: unknown): Rules {
-    const own = shape === undefined ? this.#known?.codec?.eventRules : undefined;
-    return { ...own ?? rulesFor("event", "stored", shape, false, true), followed: true };
+  #eventReader(shape: unknown): EventReader {
+    const own = shape === undefined ? this.#known?.codec : undefined;
+    return eventReader(own ?? rulesFor("event", "stored", shape, false, true));
   }
 
   /** Starts the entity. Resolves to true if it was not active. */

@@ -17,7 +17,7 @@ export interface CommittedEvent<Event = unknown> {
   cursor: string;
   /** Unix time of the commit, by the store's clock. */
   timeMs: number;
-  /** Of the type when the event was stored. No upgrade is applied. */
+  /** Of the type when the event was stored, or of the definition that has upgraded it. */
   version: number;
 }
 
@@ -49,23 +49,38 @@ export function position(what: string, given: unknown): string | undefined {
   throw check.invalid(what, given, 'give a revision, the cursor of an event, "oldest" or "now"');
 }
 
-export function decodeEvent([revision, cursor, timeMs, version, data]: Packed,
-                            rules: Rules): CommittedEvent {
-  try {
-    return { revision, event: read(data, rules), cursor, timeMs, version };
-  } catch (cause) {
-    const { text } = cause as ShardbusError;
-    throw new ShardbusError("decode_failed", `event ${revision}: ${text}`, { cause });
-  }
+/** What a reader needs of the source's definition. */
+export interface SourceCodec {
+  readonly version: number;
+  readonly eventRules: Rules;
+  unpackEvent(version: number, data: Uint8Array, rules: Rules): unknown;
 }
 
-export async function firstPage(pages: Watch<Page>, rules: Rules,
+/** Throws `decode_failed`. */
+export type EventReader = (packed: Packed) => CommittedEvent;
+
+/** With a definition's codec, events are upgraded as in a recovery. Bare rules take any version. */
+export function eventReader(form: SourceCodec | Rules): EventReader {
+  const [codec, own] = "eventRules" in form ? [form, form.eventRules] : [undefined, form];
+  const rules = { ...own, followed: true };
+  return ([revision, cursor, timeMs, stored, data]) => {
+    try {
+      const event = codec ? codec.unpackEvent(stored, data, rules) : read(data, rules);
+      return { revision, event, cursor, timeMs, version: codec?.version ?? stored };
+    } catch (cause) {
+      const text = cause instanceof ShardbusError ? cause.text : String(cause);
+      throw new ShardbusError("decode_failed", `event ${revision}: ${text}`, { cause });
+    }
+  };
+}
+
+export async function firstPage(pages: Watch<Page>, decode: EventReader,
                                 timeoutMs: number): Promise<CommittedEvent[]> {
   try {
     const { value } = await within(pages.next(), timeoutMs, undefined, () => {
       throw new ShardbusError("timeout", "the events did not come in time; read them again");
     });
-    return value![1].map((packed) => decodeEvent(packed, rules));
+    return value![1].map((packed) => decode(packed));
   } finally {
     pages.close();
   }
@@ -78,7 +93,7 @@ export async function firstPage(pages: Watch<Page>, rules: Rules,
 export class Follower<Event = unknown>
 implements AsyncIterableIterator<CommittedEvent<Event>>, Disposable {
   readonly #pages: Watch<Page>;
-  readonly #rules: Rules;
+  readonly #decode: EventReader;
   readonly #signal?: AbortSignal;
   readonly #fetched = new Condition();
   #events: Packed[] = []; // in reverse
@@ -87,9 +102,9 @@ implements AsyncIterableIterator<CommittedEvent<Event>>, Disposable {
   #closed = false;
 
   /** Use `EntityRef.follow`. */
-  constructor(pages: Watch<Page>, rules: Rules, signal?: AbortSignal) {
+  constructor(pages: Watch<Page>, decode: EventReader, signal?: AbortSignal) {
     this.#pages = pages;
-    this.#rules = rules;
+    this.#decode = decode;
     this.#signal = signal;
   }
 
@@ -106,7 +121,7 @@ implements AsyncIterableIterator<CommittedEvent<Event>>, Disposable {
       if (this.#failure) throw this.#failure.error;
       const first = this.#events.pop();
       if (first) {
-        return { done: false, value: decodeEvent(first, this.#rules) as CommittedEvent<Event> };
+        return { done: false, value: this.#decode(first) as CommittedEvent<Event> };
       }
       this.#fetching ??= this.#fetch();
       if (deadline === undefined) {

@@ -5,7 +5,9 @@ import type { Context } from "./context.js";
 import type { EventOf } from "./declaration.js";
 import type { EntityType } from "./entity-type.js";
 import { ShardbusError } from "./errors.js";
-import { type CommittedEvent, decodeEvent, type Packed } from "./follower.js";
+import {
+  type CommittedEvent, type EventReader, eventReader, type Packed, type SourceCodec,
+} from "./follower.js";
 import { type Fields, kindOf } from "./kinds.js";
 import { type Rules, rulesFor } from "./rules.js";
 import { Shape, shape } from "./shape.js";
@@ -59,9 +61,9 @@ function fromSource(id: unknown, what: string): FromSource {
   return { source: bytes.toString(), sourceBytes: new Uint8Array(bytes) };
 }
 
-function decodeItem(row: unknown, rules: Rules): SubscribedEvent {
+function decodeItem(row: unknown, decode: EventReader): SubscribedEvent {
   if (!Array.isArray(row) || !(row[4] instanceof Uint8Array)) throw misdirected("an event");
-  return { ...decodeEvent(row as Packed, rules), ...fromSource(row[5], "an event") };
+  return { ...decode(row as Packed), ...fromSource(row[5], "an event") };
 }
 
 function decodeNotice(payload: unknown): SubscriptionNotice {
@@ -70,14 +72,14 @@ function decodeNotice(payload: unknown): SubscriptionNotice {
   return { kind, revision, ...fromSource(source, "a notice") };
 }
 
-function eventRules(place: string, source: string, events: unknown): Rules {
+function eventForm(place: string, source: string, events: unknown): SourceCodec | Rules {
   if (events === undefined || events instanceof Shape || kindOf(events) === "record") {
     const declared = !events || events instanceof Shape ? events : shape.variant(events as Fields);
     return rulesFor("event", "stored", declared, false, true);
   }
   const type: Partial<EntityType> | null = events;
   if (type?.name === source && type.definition?.persistence === "events") {
-    return type.codec!.eventRules;
+    return type.codec!;
   }
   throw check.invalid(`${place}.events`, type?.name ?? events,
     `use a type named ${source} that stores events, or the shapes of those events`);
@@ -129,7 +131,7 @@ export class Subscriber {
 
   #add(place: string, source: string, given: Subscription): void {
     const options = optionsOf(place, given);
-    const rules = { ...eventRules(place, source, given.events), followed: true };
+    const reader = eventReader(eventForm(place, source, given.events));
     const handle = (key: keyof Subscription, method: string, decode: (of: unknown) => unknown) => {
       const run = given[key];
       if (typeof run !== "function") throw check.invalid(`${place}.${key}`, run, "use a function");
@@ -137,7 +139,7 @@ export class Subscriber {
       this.decoders.set(method, decode);
       return method;
     };
-    options.method = handle("onEvent", `on_${source}_event`, (row) => decodeItem(row, rules));
+    options.method = handle("onEvent", `on_${source}_event`, (row) => decodeItem(row, reader));
     if (given.onNotice !== undefined) {
       options.on_notice = handle("onNotice", `on_${source}_notice`, decodeNotice);
     }

@@ -131,3 +131,41 @@ await test("neither a large description nor an older node drops a subscription",
   await Promise.all([assert.rejects(start(0), { code: "version_mismatch" }),
     node.accept({ features: [...OLD_FEATURES, "durable"] })]);
 });
+
+await test("readers that have the source's definition upgrade its events", async () => {
+  const order = (version: number, upgradeEvent?: (event: { amount: number }) => unknown) =>
+    define("order", {
+      shards: 1,
+      version,
+      upgradeEvent,
+      snapshotEvery: 0,
+      state: { sum: 0 },
+      events: { Paid: { amount: 0 } },
+      apply(state, event) { state.sum += event.amount; },
+      payloadShapes: { pay: 0 },
+      handlers: { pay(self, amount) { self.emit({ $type: "Paid", amount }); } },
+    });
+  const euros = order(1);
+  const cents = order(2, (event) => ({ ...event, amount: 100 * event.amount }));
+  const totals = define("statement", {
+    shards: 1,
+    state: { amounts: shape.list(0) },
+    subscribes: {
+      order: { events: cents, onEvent(self, { event }) { self.state.amounts.push(event.amount); } },
+    },
+    queries: { get: (self) => self.state.amounts },
+  });
+  await using cluster = await Cluster.start([euros], PATIENT);
+  await cluster.entity(euros, "a").ask("pay", 5, PATIENT);
+  await cluster.deploy([cents, totals]);
+  await cluster.entity(cents, "a").ask("pay", 100, PATIENT);
+  await cluster.settle();
+  assert.deepEqual(await lines(cluster, "a"), [500, 100]);
+  const read = async (type: typeof euros, eventShape?: unknown) =>
+    (await cluster.entity(type, "a").history({ ...PATIENT, eventShape }))
+      .map(({ version, event }) => [version, (event as { amount: number }).amount]);
+  assert.deepEqual(await read(cents), [[2, 500], [2, 100]]);
+  assert.deepEqual(await read(cents, shape.variant({ Paid: { amount: 0 } })), [[1, 5], [2, 100]]);
+  await assert.rejects(read(euros), { code: "decode_failed", message: /event 2: .*version 2/ });
+  await assert.rejects(read(order(2)), { code: "decode_failed", message: /event 1: .*upgradeEv/ });
+});

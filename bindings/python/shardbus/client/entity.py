@@ -17,20 +17,14 @@ from ..concurrency.inbox import Inbox
 from ..concurrency.scope import SCOPE
 from ..error_table import TooLarge, WouldDeadlock
 from ..errors import ShardbusError, outcome_of_call
+from ..event_reader import EventReader, reader_of_class
 from ..session.link import Link
 from ..session.send_queue import WaitingTell
 from ..tracing import OPENTELEMETRY, current_traces, outgoing_headers
 from ..values import convert, packing
-from ..values.events import applied_event_reader, event_reader
+from ..values.events import event_reader
 from .defined_types import CLASSES, Wrapped, pack_message
-from .follower import (
-    AsyncFollower,
-    Follower,
-    HistoryRead,
-    decode_event,
-    decode_page,
-    position,
-)
+from .follower import AsyncFollower, Follower, HistoryRead, decode_page, position
 from .id_slots import discard_slots, is_slot_id
 from .retry import RetryPolicy
 from .typed_calls import Calls, reply_reader, type_name_of
@@ -281,7 +275,7 @@ class Entity:
     def _followed(self, after: object, event_type: Any) -> tuple[Any, ...]:
         query = {"after": position("after", after)}
         return (self._caller, make_call(self.type, self.id, wire.FOLLOW, query, None, packing.pack),
-                functools.partial(decode_event, self._event_reader(event_type)))
+                self._event_reader(event_type).item)
 
     @outcome_of_call
     def _history(self, after: object, before: object, limit: int, event_type: Any) -> HistoryRead:
@@ -291,8 +285,8 @@ class Entity:
                            make_call(self.type, self.id, wire.HISTORY, query, None, packing.pack),
                            functools.partial(decode_page, self._event_reader(event_type)))
 
-    def _event_reader(self, event_type: Any) -> Callable[[bytes], Any]:
-        return event_reader(event_type)
+    def _event_reader(self, event_type: Any) -> EventReader:
+        return EventReader(event_reader(event_type))
 
     def tell(self, method: str, payload: Any = None,
              operation: EntityId | None = None) -> None:
@@ -388,9 +382,9 @@ class _HasClass[Hosted](Entity):
         read = reply_reader(self._cls, method)
         return caller, call, lambda data: read(decode(data))
 
-    def _event_reader(self, event_type: Any) -> Callable[[bytes], Any]:
+    def _event_reader(self, event_type: Any) -> EventReader:
         cls: type = self._cls
-        return applied_event_reader(cls) if event_type is None else event_reader(event_type)
+        return reader_of_class(cls) if event_type is None else super()._event_reader(event_type)
 
     @property
     def call_async(self) -> Hosted:

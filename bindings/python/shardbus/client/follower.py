@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from .. import checks, wire
-from ..committed_event import CommittedEvent, read_event
+from ..committed_event import CommittedEvent
 from ..error_table import DecodeFailed, InvalidArgument, Malformed
+from ..event_reader import EventReader
 from ..values.packing import unpack
 from .watch import AsyncWatch, NextValue, Watch
 
@@ -30,13 +30,8 @@ def _packed_events(page: bytes) -> list[CommittedEvent]:
         raise Malformed(f"the node's page of events is unreadable: {error}") from None
 
 
-def decode_event(read: Callable[[bytes], Any], packed: CommittedEvent) -> CommittedEvent:
-    event = read_event(read, packed.revision, packed.event)
-    return CommittedEvent(packed.revision, event, packed.cursor, packed.time_ms, packed.version)
-
-
-def decode_page(read: Callable[[bytes], Any], page: bytes) -> list[CommittedEvent]:
-    return [decode_event(read, packed) for packed in _packed_events(page)]
+def decode_page(reader: EventReader, page: bytes) -> list[CommittedEvent]:
+    return [reader.item(packed) for packed in _packed_events(page)]
 
 
 class _NextEvent(NextValue):

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import functools
-import inspect
-import types
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -165,15 +163,3 @@ def event_reader(hint: Any) -> Callable[[bytes], Any]:
     if hint is None:
         return unpack
     return declared_event_reader(Declaration(hint, {}, "event_type"), True)
-
-
-@functools.lru_cache(maxsize=256)
-def applied_event_reader(cls: Any) -> Callable[[bytes], Any]:
-    """The same for the events that a hosted class applies."""
-    apply: Any = getattr(cls, "apply", None)
-    if not callable(apply):
-        return unpack
-    if inspect.isfunction(inspect.getattr_static(cls, "apply")):
-        apply = types.MethodType(apply, cls)
-    return declared_event_reader(Declaration.of(apply, "apply", hints.scope_of(cls)),
-                                 cls.__shardbus_type__.durability.strict_state)

@@ -10,13 +10,14 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from .. import wire
-from ..committed_event import CommittedEvent, read_event
+from ..committed_event import CommittedEvent
 from ..error_table import DecodeFailed, InvalidArgument
+from ..event_reader import EventReader, reader_of_class
 from ..marks import Marks
 from ..subscriptions import SubscribedEvent, Subscription, SubscriptionNotice
 from ..values import hints
 from ..values.codec import Declaration
-from ..values.events import applied_event_reader, declared_event_reader
+from ..values.events import declared_event_reader
 from ..values.packing import unpack
 from ..values.records import declared_record
 from .durability import check_form
@@ -59,7 +60,27 @@ class Subscriber:
                                       f"cannot be marked {decorator}; remove that decorator")
         check_form(self._cls, name, ["self", parameter])
 
-    def _event_reader(self, name: str) -> Callable[[bytes], Any]:
+    def _event_reader(self, name: str) -> EventReader:
+        """A payload does not name its source's type, so only a sole class can upgrade it."""
+        subject, subscriptions = f"{self._cls.__name__}.{name}", self._marks[name].subscribes
+        classes = {one.source_class for one in subscriptions}
+        annotated = self._annotated_reader(name)
+        if len(classes) == 1:
+            (source,) = classes
+            own = EventReader(unpack) if source is None else reader_of_class(source)
+            return EventReader(annotated or own.read, own.upgrade)
+        for one in subscriptions:
+            hosted = getattr(one.source_class, "__shardbus_type__", None)
+            if hosted is not None and hosted.durability.version > 1:
+                raise InvalidArgument(f"{subject} subscribes to several types, so it cannot "
+                                      f"upgrade their events; give {one.source!r} a method of its "
+                                      "own")
+        if annotated is None:
+            raise InvalidArgument(f"{subject} subscribes to several types; list their events in "
+                                  "its annotation, as in shardbus.SubscribedEvent[A | B]")
+        return EventReader(annotated)
+
+    def _annotated_reader(self, name: str) -> Callable[[bytes], Any] | None:
         cls, method = self._cls, getattr(self._cls, name)
         if inspect.isfunction(inspect.getattr_static(cls, name)):
             method = types.MethodType(method, cls)
@@ -74,11 +95,7 @@ class Subscriber:
                 raise InvalidArgument(
                     f"{cls.__name__}.{name} gets an item, not a {record.cls.__name__}; annotate it "
                     f"as shardbus.SubscribedEvent[{record.cls.__name__}], and read its `event`")
-        source, *others = {one.source_class for one in self._marks[name].subscribes}
-        if others:
-            raise InvalidArgument(f"{cls.__name__}.{name} subscribes to several types; list their "
-                                  "events in its annotation, as in shardbus.SubscribedEvent[A | B]")
-        return unpack if source is None else applied_event_reader(source)
+        return None
 
 
 def _source_id(given: object) -> str | bytes:
@@ -89,15 +106,15 @@ def _source_id(given: object) -> str | bytes:
         return raw
 
 
-def _decode_item(read: Callable[[bytes], Any], payload: Any) -> SubscribedEvent[Any]:
+def _decode_item(reader: EventReader, payload: Any) -> SubscribedEvent[Any]:
     try:
         revision, cursor, time_ms, version, data, source, *_ = wire.as_list(payload, 6)
         data, source = wire.as_bytes(data, wire.PAYLOAD_BYTES), _source_id(source)
     except (wire.Malformed, wire.TooLarge):
         raise DecodeFailed("the payload is not an event of a subscription; leave this method to "
                            "the node") from None
-    return SubscribedEvent(revision, read_event(read, revision, data), cursor, time_ms, version,
-                           source)
+    event, version = reader.decode(revision, version, data)
+    return SubscribedEvent(revision, event, cursor, time_ms, version, source)
 
 
 def _decode_notice(payload: Any) -> SubscriptionNotice:
