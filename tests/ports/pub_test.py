@@ -3,6 +3,7 @@
 import re
 import signal
 import sys
+import time
 
 import msgpack
 import pytest
@@ -30,10 +31,12 @@ def test_a_listed_type_without_events_is_logged(cluster):
     assert "type=kv" in node.daemon.wait_for_line("pub.no_events")
 
 
-def test_a_misspelt_type_is_logged_when_a_subscriber_comes(cluster, sockets):
+def test_a_misspelt_type_is_logged_once_its_hosts_have_had_time_to_come(cluster, sockets):
     node = cluster.add("a", *flags(), "--pub-type", "topc")
+    began = time.monotonic()
     sockets.sub(node.daemon, "")
     assert "type=topc has no host" in node.daemon.wait_for_line("pub.no_events")
+    assert time.monotonic() - began > 1.5
 
 
 def test_many_entities_are_sent_in_order_although_nothing_is_kept(cluster, sockets, store):
@@ -99,6 +102,20 @@ def test_the_manuals_subscriber_outlasts_the_expiry_of_what_it_has_read(cluster,
         pass
     node.ask("topic", "news", "publish", "later")
     assert reader.line() == "later"
+
+
+def test_the_manuals_subscriber_notices_a_gap_before_its_first_event(cluster, sockets):
+    node = cluster.add("a", *flags(), "--topic-keep-events", "1")
+    with sockets.context.socket(zmq.XPUB) as port:  # it stands in for the node's
+        port.rcvtimeo, port.linger = TIMEOUT * 1000, 0
+        port.bind(ANY)
+        reader = manuals_subscriber(node, port.last_endpoint.decode(), ready=False)
+        assert {port.recv(), port.recv()} == {b"\x01topic/news/", b"\x01$heartbeat/topic/"}
+        for text in "abc":
+            node.ask("topic", "news", "publish", text)
+        wait_until(lambda: values(node) == ["c"], "the others are trimmed")
+        port.send_multipart([b"$heartbeat/topic/", b"run", msgpack.packb(3)])
+        reader.wait_for_log("HistoryExpired")
 
 
 def test_the_manuals_subscriber_repairs_what_a_kill_has_cost(cluster, tmp_path):

@@ -85,7 +85,8 @@ std::uint64_t EventPublisher::first_needed(const Record& record) const {
   return found == waiting_.end() ? record.committed_revision + 1 : found->second.events.first();
 }
 
-// A type's workers may start after its node, so a name is only doubted once somebody waits for it.
+// A type's hosts may start after its node, and reconnect after its subscribers do. So a name is
+// only doubted once somebody has waited for it as long as a call would.
 void EventPublisher::warn_of_unknown_types() const {
   for (const std::string& type : sink_.types()) {
     const TypeInfo* const own = catalog_.find(type);
@@ -98,6 +99,10 @@ void EventPublisher::warn_of_unknown_types() const {
 void EventPublisher::step() {
   if (!had_subscribers_ && sink_.has_subscribers()) {
     had_subscribers_ = true;
+    warn_at_ = context_.now + context_.config.unknown_type_wait;
+  }
+  if (warn_at_ <= context_.now) {
+    warn_at_ = kNever;
     warn_of_unknown_types();
   }
   // A commit whose outcome is unknown ends its lease.
@@ -113,7 +118,7 @@ Time EventPublisher::next_deadline() const {
   constexpr Duration kRoomCheck = milliseconds(5);
   if (leases_lost_ != context_.counted(Count::leases_lost)) return context_.now;
   const auto may_read = [](const auto& one) { return one.second.may_begin(); };
-  if (kept_.empty() && std::ranges::none_of(reads_, may_read)) return kNever;
+  if (kept_.empty() && std::ranges::none_of(reads_, may_read)) return warn_at_;
   return sink_.has_room() ? context_.now : context_.now + kRoomCheck;
 }
 

@@ -70,6 +70,7 @@ class EventPublisher {
   std::map<std::uint32_t, Reads> reads_;  // by database
   std::uint64_t leases_lost_ = 0;
   bool had_subscribers_ = false;
+  Time warn_at_ = kNever;
   std::set<std::string> without_events_;  // listed types that have been warned of
 };
 
