@@ -228,6 +228,7 @@ def test_a_backup_keeps_the_releases_and_lists_them_as_no_type(url, tmp_path):
                     ctl_json("store", "restore", backup["file"], "--store", copy, "--shards")):
         assert {one["type"] for one in summary["types"] + summary["shards"]} == {"wallet"}
         assert summary["release_histories"] == 1
+    assert "has the type wallet" in ctl("store", "restore", backup["file"], "--store", copy).stderr
     assert "\nreleases        of 1 type\n" in ctl("store", "verify", backup["file"]).stdout
     (archive,) = ctl_json("store", "backups", tmp_path / "backups")["archives"]
     assert archive["entities"] == backup["types"][0]["entities"]

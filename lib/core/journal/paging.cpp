@@ -21,13 +21,15 @@ std::uint64_t last_unreadable(const JournalSlice& slice) {
 // `oldest` would be bad advice, because the events before an erase may wait for a subscriber.
 Status expired_at(const wire::EventsRequest& request, std::uint64_t revision,
                   const JournalSlice& slice) {
-  const char* const own =
-      revision == request.from.revision ? ", so the cursor that names it cannot be checked" : "";
+  const bool is_own = revision == request.from.revision;
+  const char* const own = is_own ? ", so the cursor that names it cannot be checked" : "";
   const std::string loss =
       "revision " + std::to_string(revision) + " was trimmed or erased" + own + "; ";
   if (request.backwards)
     return {Errc::history_expired, loss + "the history that can be read backwards ends here"};
-  return {Errc::history_expired, loss + "continue after revision " +
+  const char* const doubt =
+      is_own ? "start again if the database has lost commits; otherwise " : "";
+  return {Errc::history_expired, loss + doubt + "continue after revision " +
                                      std::to_string(last_unreadable(slice)) +
                                      ", or from the entity's state"};
 }

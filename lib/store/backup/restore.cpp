@@ -9,11 +9,15 @@ namespace shardbus::store::backup {
 namespace {
 
 void require_empty(RowDatabase& target, const std::string& cluster) {
-  target.read({Table::types}, [&](const Row& row) {
-    fail(Errc::config_mismatch, target.describe().location + " is not empty: cluster '" + cluster +
-                                    "' has the type " + std::string(row.type) +
-                                    " there; restore into a new file or database");
+  std::string found;
+  target.read({Table::types}, [&found](const Row& row) {
+    // A reserved type, such as that of the releases, would mean nothing to the operator.
+    if (found.empty()) found = "data";
+    if (!row.type.starts_with('$')) found = "the type " + std::string(row.type);
   });
+  if (found.empty()) return;
+  fail(Errc::config_mismatch, target.describe().location + " is not empty: cluster '" + cluster +
+                                  "' has " + found + " there; restore into a new file or database");
 }
 
 // Opening for writing creates or migrates the schema, which a refused target must be spared.

@@ -105,7 +105,8 @@ TEST(EventPages, AnErrorNamesTheRevisionAfterWhichTheHistoryContinues) {
             "state");
   EXPECT_EQ(error_after("2-2-99-7", {{4, 1, "e", 2, 99}}),
             "revision 2 was trimmed or erased, so the cursor that names it cannot be checked; "
-            "continue after revision 3, or from the entity's state");
+            "start again if the database has lost commits; otherwise continue after revision 3, or "
+            "from the entity's state");
   EXPECT_EQ(error_after("2", {}),
             "revision 3 was trimmed or erased; continue after revision 6, or from the entity's "
             "state");
