@@ -172,12 +172,11 @@ Result<std::vector<std::string>> History::losses_of(std::uint64_t digest) const 
   return losses;
 }
 
-// A repeat gets the new revision too, so that it outranks a revival that is not stored yet.
+// A repeat keeps the first revision, from which Gaps tells the order of the retirements.
 void History::retire(std::uint64_t digest, std::uint64_t revision) {
   for (Release& one : releases_) {
-    if (one.description->digest != digest) continue;
-    one.retired = true;
-    one.revision = revision;
+    if (one.description->digest == digest && !std::exchange(one.retired, true))
+      one.revision = revision;
   }
 }
 

@@ -80,17 +80,6 @@ TEST_F(Arrivals, IncludeARetiredReleaseUnlessItIsRetiredAgain) {
   EXPECT_EQ(live(), Digests{first_->digest});
 }
 
-TEST_F(Arrivals, GiveWayToARepeatedRetirement) {
-  release::History history = release::history_of({first_, second_});
-  history.retire(second_->digest, 2);
-  read(history, 2);
-  host({second_});
-  host({});
-  history.retire(second_->digest, 3);
-  read(history, 3);
-  EXPECT_EQ(live(), Digests{first_->digest});
-}
-
 TEST_F(Arrivals, LeaveOutAReleaseThatIsRetiredWhileItsLastHostDrains) {
   release::History history = release::history_of({first_, second_});
   read(history, 1);

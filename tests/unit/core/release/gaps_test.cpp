@@ -111,7 +111,9 @@ TEST(Gaps, AnUpgradeDoesNotMeetTheFieldsOfARetiredRelease) {
   const auto next = with_fields(R"(["renamed", "int", true])", R"(, "version": 2)");
   History history = history_of({old, canary, next});
   EXPECT_TRUE(Gaps(history, next->digest).empty());
-  for (const auto& [release, revision] : {std::pair(canary, 2U), std::pair(old, 3U)}) {
+  // A repeat must not make the canary the one that stayed the longest.
+  for (const auto& [release, revision] :
+       {std::pair(canary, 2U), std::pair(old, 3U), std::pair(canary, 4U)}) {
     history.retire(release->digest, revision);
     Recovery stored = stored_as(R"({"n": 1, "limit": 7})");
     EXPECT_TRUE(Gaps(history, next->digest).narrow(stored).empty());
