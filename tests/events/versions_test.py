@@ -6,7 +6,7 @@ import pytest
 import shardbus
 from archives import await_row, operate
 from cluster import PATIENT, Cluster
-from rooms import TIMEOUT
+from rooms import TIMEOUT, Posted, Room
 
 
 @dataclasses.dataclass
@@ -108,6 +108,21 @@ def test_a_follower_reports_an_event_that_it_cannot_upgrade_and_goes_on(node, up
         with pytest.raises(shardbus.DecodeFailed, match=f"event 1: .*{error}"):
             follower.next(TIMEOUT)
         assert follower.next(TIMEOUT).event == Paid(100)
+
+
+def test_a_newer_event_parks_a_method_with_several_classes_too(node):
+    @shardbus.define("total", shards=1)
+    class Both:
+        state: int
+
+        @shardbus.subscribes(Euros)
+        @shardbus.subscribes(Room)
+        def record(self, item: shardbus.SubscribedEvent[Paid | Posted]):
+            self.state += item.event.amount
+
+    with shardbus.Worker(node.address, [Both]):
+        (failure,) = await_row(node, "total", source="order", parked=1)["failures"]
+        assert "event 2: it has version 2" in failure["error"]
 
 
 def test_a_class_with_upgrades_needs_a_method_of_its_own(node):

@@ -22,13 +22,13 @@ class _Upgrade:
 
     def __init__(self, cls: Any, applied: Declaration) -> None:
         options = cls.__shardbus_type__.durability
-        self.version: int = options.version
-        self._cls, self._codec = cls, EventCodec(applied, options.strict_state)
+        self._cls, self._version = cls, options.version
+        self._codec = EventCodec(applied, options.strict_state)
 
     def __call__(self, version: int, data: bytes) -> bytes:
         cls = self._cls
-        problem = f"it has version {version}, but {cls.__name__} has version {self.version}"
-        if version > self.version:
+        problem = f"it has version {version}, but {cls.__name__} has version {self._version}"
+        if version > self._version:
             raise DecodeFailed(f"{problem}; read it with the newer class")
         if not hasattr(cls, "upgrade_event"):
             raise DecodeFailed(f"{problem}; add `def upgrade_event(self, version, event)`")
@@ -49,17 +49,19 @@ class _Upgrade:
 
 @dataclasses.dataclass(frozen=True)
 class EventReader:
-    """Without an upgrade, it takes events of any version as they are."""
-
     read: Callable[[bytes], Any]
-    upgrade: _Upgrade | None = None
+    version: int | None = None  # the one that `read` takes; None stands for any
+    upgrade: Callable[[int, bytes], bytes] | None = None  # from another one
 
     def decode(self, revision: int, version: int, data: bytes) -> tuple[Any, int]:
         """Returns the event and its version. Raises DecodeFailed."""
         try:
-            if self.upgrade is not None and version != self.upgrade.version:
-                version, data = self.upgrade.version, self.upgrade(version, data)
-            return self.read(data), version
+            if self.version is None or version == self.version:
+                return self.read(data), version
+            if self.upgrade is None:
+                raise DecodeFailed(f"it has version {version}, but the reader's classes have "
+                                   f"version {self.version}; read it with the newer class")
+            return self.read(self.upgrade(version, data)), self.version
         except DecodeFailed as error:
             raise DecodeFailed(f"event {revision}: {error.text}") from error.__cause__
 
@@ -77,5 +79,6 @@ def reader_of_class(cls: Any) -> EventReader:
     if inspect.isfunction(inspect.getattr_static(cls, "apply")):
         apply = types.MethodType(apply, cls)
     applied = Declaration.of(apply, "apply", hints.scope_of(cls))
-    strict = cls.__shardbus_type__.durability.strict_state
-    return EventReader(declared_event_reader(applied, strict), _Upgrade(cls, applied))
+    options = cls.__shardbus_type__.durability
+    return EventReader(declared_event_reader(applied, options.strict_state), options.version,
+                       _Upgrade(cls, applied))

@@ -97,7 +97,7 @@ void EventPublisher::warn_of_unknown_types() const {
 }
 
 void EventPublisher::step() {
-  if (!had_subscribers_ && sink_.has_subscribers()) {
+  if (!had_subscribers_ && !context_.joining && sink_.has_subscribers()) {
     had_subscribers_ = true;
     warn_at_ = context_.now + context_.config.unknown_type_wait;
   }

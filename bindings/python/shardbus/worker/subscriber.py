@@ -68,7 +68,7 @@ class Subscriber:
         if len(classes) == 1:
             (source,) = classes
             own = EventReader(unpack) if source is None else reader_of_class(source)
-            return EventReader(annotated or own.read, own.upgrade)
+            return EventReader(annotated or own.read, own.version, own.upgrade)
         for one in subscriptions:
             hosted = getattr(one.source_class, "__shardbus_type__", None)
             if hosted is not None and hosted.durability.version > 1:
@@ -78,7 +78,7 @@ class Subscriber:
         if annotated is None:
             raise InvalidArgument(f"{subject} subscribes to several types; list their events in "
                                   "its annotation, as in shardbus.SubscribedEvent[A | B]")
-        return EventReader(annotated)
+        return EventReader(annotated, None if None in classes else 1)
 
     def _annotated_reader(self, name: str) -> Callable[[bytes], Any] | None:
         cls, method = self._cls, getattr(self._cls, name)
