@@ -1,6 +1,7 @@
 // The description of a release, and how an EntityType carries it. See lib/wire/RELEASES.md.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
