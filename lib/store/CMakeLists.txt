@@ -1,5 +1,5 @@
 file(GLOB remember_sources CONFIGURE_DEPENDS remember_*.cpp)
-shardbus_module(store SOURCES checksum.cpp history.cpp index_builder.cpp
+shardbus_module(store SOURCES checksum.cpp custody.cpp history.cpp index_builder.cpp
                 memory_database.cpp memory_store.cpp open.cpp
                 pooled_store.cpp session_pool.cpp session_store.cpp sql_rows.cpp url.cpp
                 row_shapes.cpp rows_open.cpp switchover_vote.cpp ${remember_sources}

@@ -157,6 +157,11 @@ void SessionStore::raise_epoch_floor(std::string type, std::uint64_t at_least,
                    }));
 }
 
+void SessionStore::read_custody(Done<std::uint64_t> done) {
+  submit(make_call(CallKind::load, kRequestRowBytes, std::move(done),
+                   [](Session& session) { return session.custody(); }));
+}
+
 void SessionStore::commit(std::shared_ptr<const Commit> commit, Done<std::vector<Outcome>> done) {
   const CallKind kind = has_changes(*commit) ? CallKind::commit : CallKind::check;
   const std::size_t bytes = request_bytes(*commit);

@@ -110,3 +110,13 @@ def shardbusd(release=OLDEST):
         _run(build / "bin/shardbusd", "--version",
              remedy=f"The cached broker does not start. Delete {build} to rebuild it.")
         return build / "bin/shardbusd"
+
+
+def shardbusctl(release):
+    """Returns the released tool, building it if necessary."""
+    program = shardbusd(release).with_name("shardbusctl")
+    with _locked_cache(release):
+        if not program.exists():
+            _run("cmake", "--build", program.parents[1], "--target", "shardbusctl", "--parallel",
+                 "2", remedy=f"Cannot build the tool of release {release}. Fix the cause below.")
+    return program

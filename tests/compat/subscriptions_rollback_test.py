@@ -2,10 +2,13 @@
 
 import contextlib
 import dataclasses
+import subprocess
 
 import msgpack
 import pytest
+import released
 import shardbus
+from daemons import BIN
 from mixed_cluster import Mixed
 from waiting import wait_until
 
@@ -189,33 +192,86 @@ def counter_with(shards):
     return Counter
 
 
+@contextlib.contextmanager
+def running(cluster, name, hosted):
+    node = cluster.add(name)
+    with shardbus.Worker(node.address, hosted):
+        yield node
+    assert node.stop() == 0
+
+
+def begin_with_uneven_epochs(url, sources):
+    """The first of four shards has a higher epoch than the others, and has written all sources."""
+    with Mixed("--store", url, "--builtin-types=false") as cluster:
+        for _ in range(4):
+            with running(cluster, "new", [counter_with(1)]) as node:
+                add(node, sources)
+        with running(cluster, "new", [counter_with(4)]) as node:
+            add(node, "abcdefgh")
+        with running(cluster, "new", [subscriber("now")]) as node:
+            wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_source")
+
+
+def write_with_old_node(url, shards, sources):
+    with (Mixed("--store", url, "--builtin-types=false") as cluster,
+          running(cluster, "old", [counter_with(shards)]) as node):
+        add(node, 2 * sources)
+
+
+def expired_after_upgrade(url):
+    with (Mixed("--store", url, "--builtin-types=false") as cluster,
+          running(cluster, "new", [counter_with(4), subscriber("now")]) as node):
+        return expired(node)
+
+
 @pytest.mark.parametrize("store", ["sqlite", "postgresql"])
 @pytest.mark.parametrize("shards", [4, 8], ids=["same shards", "new shards"])
 def test_a_rollback_before_the_first_sweep_is_noticed_whatever_the_epochs(new_database, tmp_path,
                                                                           store, shards):
-    """The first of four shards has a higher epoch than the others, and has written all sources."""
-
-    @contextlib.contextmanager
-    def running(name, hosted):
-        node = cluster.add(name)
-        with shardbus.Worker(node.address, hosted):
-            yield node
-        assert node.stop() == 0
-
     untouched, written, born = ([f"{kind} {n}" for n in range(8)] for kind in "uwb")
     url = new_database() if store == "postgresql" else f"sqlite:{tmp_path}/db"
-    with Mixed("--store", url, "--builtin-types=false") as cluster:
-        for _ in range(4):
-            with running("new", [counter_with(1)]) as node:
-                add(node, untouched + written)
-        with running("new", [counter_with(4)]) as node:
-            add(node, "abcdefgh")
-        with running("new", [subscriber("now")]) as node:
-            wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_source")
-        with running("old", [counter_with(shards)]) as node:
-            add(node, 2 * (written + born))
-        with running("new", [counter_with(4), subscriber("now")]) as node:
-            assert expired(node) == dict.fromkeys(written + born, 1)
+    begin_with_uneven_epochs(url, untouched + written)
+    write_with_old_node(url, shards, written + born)
+    assert expired_after_upgrade(url) == dict.fromkeys(written + born, 1)
+
+
+def order(tool, url, *words):
+    program = released.shardbusctl("0.3.0") if tool == "old" else BIN / "shardbusctl"
+    subprocess.run([program, "store", *words, "--store", url], check=True)
+
+
+@pytest.mark.parametrize("store", ["sqlite", "postgresql"])
+@pytest.mark.parametrize("tools", ["new new", "new old", "old old"])
+def test_a_restore_by_the_older_tool_hides_no_loss(new_database, tmp_path, store, tools):
+    """Only the new tool keeps the floor of epochs, which tells the untouched sources apart."""
+
+    def copy(backer, restorer, url, name):
+        target = new_database() if store == "postgresql" else f"sqlite:{tmp_path}/{name}"
+        order(backer, url, "backup", tmp_path / f"{name}.sbb")
+        order(restorer, target, "restore", tmp_path / f"{name}.sbb")
+        return target
+
+    untouched, written = ([f"{kind} {n}" for n in range(8)] for kind in "uw")
+    url = new_database() if store == "postgresql" else f"sqlite:{tmp_path}/db"
+    begin_with_uneven_epochs(url, untouched + written)
+    url = copy(*tools.split(), url, "second")
+    write_with_old_node(url, 8, written)
+    url = copy("new", "new", url, "third")
+    reported = written + untouched if "old" in tools else written
+    assert expired_after_upgrade(url) == dict.fromkeys(reported, 1)
+
+
+@pytest.mark.parametrize("tool", ["new", "old"])
+def test_a_move_by_the_older_tool_hides_no_loss(new_database, tool):
+    untouched, written = ([f"{kind} {n}" for n in range(8)] for kind in "uw")
+    url = new_database()
+    begin_with_uneven_epochs(url, untouched + written)
+    order(tool, url, "add", "second", new_database())
+    order(tool, url, "move", "counter", "--to", "second")
+    write_with_old_node(url, 4, written)
+    order("new", url, "move", "counter", "--rollback")
+    reported = written + untouched if tool == "old" else written
+    assert expired_after_upgrade(url) == dict.fromkeys(reported, 1)
 
 
 def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(new_database):

@@ -3,8 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include "base/model/subscription.hpp"
 #include "shardbus/store_backup.hpp"
 #include "store/caller.hpp"
+#include "store/custody.hpp"
 #include "store/databases.hpp"
 
 namespace shardbus::store::test {
@@ -13,6 +15,13 @@ namespace {
 std::uint64_t raise_floor(const Caller& node, const std::string& type, std::uint64_t at_least = 0) {
   Pending<std::uint64_t> pending;
   dynamic_cast<EpochFloor&>(*node.store).raise_epoch_floor(type, at_least, pending.done());
+  return pending.get();
+}
+
+std::uint64_t custody_in(const std::string& url) {
+  const Caller node{open_url(url)};
+  Pending<std::uint64_t> pending;
+  dynamic_cast<EpochFloor&>(*node.store).read_custody(pending.done());
   return pending.get();
 }
 
@@ -61,6 +70,58 @@ TEST_P(StoredFloors, ItOutlastsARestartAndARestore) {
   const std::string restored = new_url("restored");
   restore_store(folder / "archive", {.url = restored}).value();
   EXPECT_GT(Caller{open_url(restored)}.own(1).epoch, kHigh);
+}
+
+TEST_P(StoredFloors, RestoresKeepTheCustodyNumber) {
+  node.acquire({kRegistryType});
+  node.store = nullptr;
+  const std::uint64_t custody = custody_in(url);
+  for (const std::string name : {"second", "third"}) {
+    backup_store({.url = url}, "shardbus", folder / name + ".sbb").value();
+    url = new_url(name);
+    EXPECT_NE(custody_in(url), custody);
+    restore_store(folder / name + ".sbb", {.url = url}).value();
+    EXPECT_EQ(custody_in(url), custody);
+  }
+}
+
+class Receipts : public testing::Test {
+ public:
+  const Holder original{"a", "shop"}, copy{"b", "shop"}, further{"c", "shop"};
+  const std::uint64_t custody = custody_of("", original);
+  const std::string archived = receipt_for_archive("", original, 100);
+};
+
+TEST_F(Receipts, AnOlderToolThatCopiesOneEndsTheCustody) {
+  EXPECT_NE(custody_of(archived, copy), custody);
+  EXPECT_NE(custody_of(receipt_from_archive(archived, 200, further), further), custody);
+  const std::string later = receipt_for_archive(archived, copy, 200);
+  EXPECT_NE(custody_of(receipt_from_archive(later, 200, further), further), custody);
+}
+
+TEST_F(Receipts, AnOlderToolThatBringsTheClusterBackEndsTheCustody) {
+  EXPECT_NE(custody_of(receipt_from_archive(archived, 100, copy), original), custody);
+  EXPECT_NE(custody_of(archived, {original.identity, "other"}), custody);
+}
+
+TEST_F(Receipts, AnOlderToolThatChangesTheDirectoryEndsTheCustody) {
+  const std::string restored = receipt_from_archive(archived, 100, copy);
+  EXPECT_EQ(custody_of(restored, copy), custody);
+  EXPECT_NE(custody_of(restored, {copy.identity, "shop", 1}), custody);
+  EXPECT_NE(custody_of("", {original.identity, "shop", 1}), custody);
+}
+
+TEST_F(Receipts, OneFromAnArchiveStillHoldsInItsOwnDatabase) {
+  const std::string cloned = hand_over("", original, copy);
+  EXPECT_EQ(custody_of(receipt_for_archive(cloned, copy, 200), copy), custody);
+}
+
+TEST_F(Receipts, OnlyAWholeOneOfFormat1Counts) {
+  const std::uint64_t own = custody_of("", copy);
+  const std::string holder = std::to_string(own);
+  EXPECT_EQ(custody_of("1 7 " + holder + " -1", copy), 7);
+  for (const std::string& text : {"2 7 " + holder + " -1", "1 7 " + holder, "1 x " + holder + " 0"})
+    EXPECT_EQ(custody_of(text, copy), own) << text;
 }
 
 }  // namespace

@@ -14,6 +14,9 @@ class EpochFloor {
   // held stay valid. The epochs of other types may jump too. It may be repeated after any error.
   virtual void raise_epoch_floor(std::string type, std::uint64_t at_least,
                                  Store::Done<std::uint64_t> done) = 0;
+  // Gives a number that changes whenever a tool before 0.4.0 may have lost the floor. A later raise
+  // holds for as long as the number stays the same.
+  virtual void read_custody(Store::Done<std::uint64_t> done) = 0;
 };
 
 }  // namespace shardbus

@@ -8,6 +8,9 @@
 
 namespace shardbus {
 
+// The reserved type whose state is the list of subscriptions.
+inline constexpr const char* kRegistryType = "$subscriptions";
+
 // What a receiver's code declares for one source type.
 struct SubscriptionSpec {
   enum class After : std::uint8_t { zero, oldest, now };  // the numbers are stored

@@ -8,7 +8,7 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kRequiredElements = 14, kSubscriptionElements = 17;
+constexpr std::uint32_t kRequiredElements = 14, kStartElements = 17, kSubscriptionElements = 18;
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
   const std::uint32_t elements = in.array();
@@ -29,8 +29,9 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.epoch = in.uint(UINT64_MAX);
   one.confirmed = elements > kRequiredElements && in.boolean();
   one.has_origins = elements > kRequiredElements + 1 && in.uint(2) == 1;
+  if (elements >= kStartElements && !in.take_nil()) one.start = in.uint(UINT64_MAX);
   if (elements < kSubscriptionElements) return;
-  if (!in.take_nil()) one.start = in.uint(UINT64_MAX);
+  if (!in.take_nil()) one.custody = in.uint(UINT64_MAX);
   in.skip(elements - kSubscriptionElements);
 }
 
@@ -53,6 +54,7 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.boolean(one.confirmed);
   out.uint(one.has_origins ? 1 : 0);
   one.start ? out.uint(*one.start) : out.nil();
+  one.custody ? out.uint(*one.custody) : out.nil();
 }
 
 bool knows_all(const std::vector<DatabaseServer>& servers) {

@@ -15,6 +15,10 @@ struct Subscription {
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
   // Whether a lease with that epoch was granted after the start.
   [[nodiscard]] bool precedes(std::uint64_t granted) const { return start && *start < granted; }
+  // Whether a lease from after the start may have a lower epoch all the same.
+  [[nodiscard]] bool has_lost_floor(std::uint64_t present_custody) const {
+    return start && custody && *custody != present_custody;
+  }
   void begin_sweep();
   void end_sweep();
   // For when a database may have lost some.
@@ -44,6 +48,7 @@ struct Subscription {
   // sources apart whenever `has_origins` does not. `after=0` needs none, and a change of `after`
   // keeps it, because no new one could be taken beside a member before 0.4.0.
   std::optional<std::uint64_t> start{};
+  std::optional<std::uint64_t> custody{};  // just before that; see EpochFloor
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers

@@ -35,6 +35,7 @@ void Unlisted::declare_lost(Registry& registry) const {
     added.generation = one.generation;
     added.paused = one.paused;
     added.start = one.start;
+    added.custody = one.custody;
   }
 }
 

@@ -23,6 +23,7 @@ struct Confirmations::Attempt {
   Time patient_until, wanted_until = patient_until, not_before{};
   Status obstacle{Errc::not_ready, "the store or a member is slow to answer; try again"};
   std::uint32_t setbacks = 0;
+  std::uint64_t custody = 0;  // before the floor was raised
   bool busy = false;
   bool is_marked = false;  // by all members, while the registry is damaged
   LeaseCensus census{};
@@ -183,6 +184,7 @@ void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& s
 
 // A release that does not know the subscription can only write under a later lease.
 void Confirmations::take_start(const AttemptPtr& attempt) {
+  attempt->custody = keeper_.custody();
   auto raised = [this, attempt](const Result<std::uint64_t>& floor) {
     floor ? confirm(attempt, *floor) : end_round(*attempt, floor.error());
   };
@@ -200,6 +202,7 @@ void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64
     one->confirmed = true;
     if (one->start || !start) return Status();
     one->start = start;
+    one->custody = attempt->custody;
     // Its sources have had no origins so far, and those with a mark get one only in a sweep.
     if (one->spec.after == SubscriptionSpec::After::zero) one->begin_sweep();
     return Status();

@@ -1,5 +1,6 @@
 #include "runtime/subscriptions/registry_keeper.hpp"
 
+#include "base/model/epoch_floor.hpp"
 #include "wire/writer.hpp"
 
 namespace shardbus::subscription {
@@ -93,6 +94,7 @@ bool RegistryKeeper::may_serve(DurableShard& shard) {
 void RegistryKeeper::succeed(const RegistryKeeper& former) {
   was_unused_ =
       former.registry_.all().empty() && (former.has_read_as_member() || former.was_unused_);
+  custody_ = former.custody_;
   served_unread_ = former.served_unread_ || former.owes_sweeps_;
   unlisted_ = former.unlisted_;
   unlisted_.on_read(former.registry_, registry_);  // the first read shows which are really lost
@@ -143,7 +145,7 @@ void RegistryKeeper::queue(Change change) {
 }
 
 Time RegistryKeeper::next_deadline() const {
-  if (store_.busy()) return kNever;
+  if (is_calling()) return kNever;
   return has_work() ? not_before_ : next_poll_;
 }
 
@@ -231,12 +233,30 @@ Registry RegistryKeeper::with_own_news(Time sent, std::int64_t now_ms) const {
 
 void RegistryKeeper::read() {
   ++reads_.begun;
-  store_.read({kRegistryId}, [this, waiting = std::exchange(refreshes_, {})](const auto& loaded) {
+  auto ended = [this, waiting = std::exchange(refreshes_, {})](const auto& loaded) {
     on_read(loaded);
     const Status outcome = reads_.succeeded == reads_.begun ? Status() : failure_;
     for (const Done& done : waiting) done(outcome);
     parts_.entities.table.unpause(runtime::Pause::no_store);
-  });
+  };
+  store_.read({kRegistryId}, [this, ended](const auto& loaded) { read_custody(loaded, ended); });
+}
+
+// It follows the list, so that it is never older than the start of a subscription in that.
+void RegistryKeeper::read_custody(
+    const runtime::DocumentStore::Loaded& loaded,
+    const std::function<void(const runtime::DocumentStore::Loaded&)>& done) {
+  const bool was_used = !registry_.all().empty() || !unlisted_.all().empty();
+  if (!loaded || (loaded->at(0).revision == 0 && !was_used)) return done(loaded);
+  reads_custody_ = true;
+  auto read = [this, loaded, done](const Result<std::uint64_t>& custody) {
+    reads_custody_ = false;
+    if (!custody) return done(custody.error());
+    custody_ = *custody;
+    done(loaded);
+  };
+  dynamic_cast<EpochFloor&>(parts_.link.store())
+      .read_custody(parts_.link.completions()->into_pass(std::move(read)));
 }
 
 void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {

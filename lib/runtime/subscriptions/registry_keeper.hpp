@@ -8,7 +8,6 @@
 
 namespace shardbus::subscription {
 
-inline constexpr const char* kRegistryType = "$subscriptions";
 inline constexpr const char* kRegistryId = "all";
 // Errors: store_corrupt, version_mismatch.
 Result<Registry> decode_registry(const store::StoredEntity& entity);
@@ -47,6 +46,8 @@ class RegistryKeeper {
   [[nodiscard]] bool trusts_origins(const Subscription& one) const {
     return one.has_origins && !registry_.has_diverged(servers_);
   }
+  // See EpochFloor. It is as of the last read that found a subscription.
+  [[nodiscard]] std::uint64_t custody() const { return custody_; }
   // Whether the stored one cannot be read until an operator repairs it.
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
   // Whether this node has something to store in the registry, which may call for a sweep.
@@ -75,7 +76,7 @@ class RegistryKeeper {
 
   void step();
   [[nodiscard]] Time next_deadline() const;
-  [[nodiscard]] bool is_busy() const { return store_.busy() || has_work(); }
+  [[nodiscard]] bool is_busy() const { return is_calling() || has_work(); }
 
  private:
   struct Declared {
@@ -90,6 +91,7 @@ class RegistryKeeper {
     bool awaits_members = true;
   };
 
+  [[nodiscard]] bool is_calling() const { return store_.busy() || reads_custody_; }
   [[nodiscard]] bool awaits_read() const {
     return reads_.demanded > reads_.succeeded || !refreshes_.empty();
   }
@@ -104,6 +106,8 @@ class RegistryKeeper {
   [[nodiscard]] Registry with_own_news(Time sent, std::int64_t now_ms) const;
   void confirm_unused();
   void read();
+  void read_custody(const runtime::DocumentStore::Loaded& loaded,
+                    const std::function<void(const runtime::DocumentStore::Loaded&)>& done);
   void on_read(const runtime::DocumentStore::Loaded& loaded);
   void adopt(Registry registry);
   void write();
@@ -114,7 +118,8 @@ class RegistryKeeper {
   runtime::DocumentStore store_;
   Registry registry_;
   Unlisted unlisted_;
-  std::uint64_t revision_ = 0, changes_ = 0;
+  std::uint64_t revision_ = 0, changes_ = 0, custody_ = 0;
+  bool reads_custody_ = false;
   std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read
   std::map<Key, Declared> declared_;
   std::vector<DatabaseServer> servers_;

@@ -1,8 +1,10 @@
 #include "store/backup/backup.hpp"
 
+#include "base/model/subscription.hpp"
 #include "shardbus/databases.hpp"
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
+#include "store/custody.hpp"
 #include "store/databases/routed.hpp"
 
 namespace shardbus::store::backup {
@@ -26,6 +28,17 @@ Layouts read_layouts(const Snapshot& snapshot, const std::string& cluster) {
                                     "'; check the URL and the cluster's name (--cluster)");
   }
   return layouts;
+}
+
+// Only subscriptions need one.
+void add_receipt(const Snapshot& snapshot, const std::string& cluster, Layouts& layouts) {
+  if (!layouts.contains(kRegistryType)) return;
+  const SnapshotPart& first = snapshot.parts.front();
+  std::string& receipt = layouts[kReceiptType];
+  receipt = receipt_for_archive(receipt,
+                                {first.database->describe().identity, cluster,
+                                 snapshot.whereabouts.settings.older_tool_version},
+                                first.time_ms);
 }
 
 bool has_views(const Snapshot& snapshot, const Layouts& layouts) {
@@ -58,6 +71,7 @@ Whereabouts locate_databases(const std::string& url, const std::string& cluster)
   const Directory directory = read_directory(url, cluster).value();
   Whereabouts whereabouts{.version = directory.version, .homes = directory.types};
   whereabouts.settings.confined = directory.confined;
+  whereabouts.settings.older_tool_version = directory.older_tool_version;
   std::vector<std::uint32_t> positions;  // in the snapshot, by number
   for (const Database& database : directory.databases) {
     positions.push_back(static_cast<std::uint32_t>(whereabouts.urls.size()));
@@ -91,7 +105,8 @@ Result<BackupInfo> back_up_to(const Target& target, const StoreOptions& options,
 BackupInfo write_backup(const StoreOptions& options, const std::string& cluster,
                         const Locate& locate, BlockWriter& file) {
   const Snapshot snapshot = take_snapshot(options, cluster, locate);
-  const Layouts layouts = read_layouts(snapshot, cluster);
+  Layouts layouts = read_layouts(snapshot, cluster);
+  add_receipt(snapshot, cluster, layouts);
   BackupInfo info{.cluster = cluster, .time_ms = snapshot.parts.front().time_ms};
   for (const SnapshotPart& part : snapshot.parts)
     info.databases.push_back(part.database->describe().location);

@@ -3,6 +3,7 @@
 #include "store/backup/archive.hpp"
 #include "store/backup/retention.hpp"
 #include "store/backup/share.hpp"
+#include "store/custody.hpp"
 #include "store/databases/routed.hpp"
 
 namespace shardbus::store::backup {
@@ -66,12 +67,17 @@ void mark_target(RowDatabase& target, const std::string& cluster) {
 }
 
 void load_archive(BlockReader& file, const BackupInfo& verified, RowDatabase& target,
-                  const std::string& cluster) {
+                  const Holder& holder) {
   const std::int64_t now_ms = target.begin_write();
   const std::int64_t age_ms = now_ms - std::max<std::int64_t>(verified.time_ms, 0);
   target.set_restoring(false);
-  require_empty(target, cluster);
+  require_empty(target, std::string(holder.cluster));
   load_rows(file, verified, age_ms, [&](Row row) {
+    std::string receipt;
+    if (row.table == Table::types && row.type == kReceiptType) {
+      receipt = receipt_from_archive(row.texts[0], verified.time_ms, holder);
+      row.texts[0] = receipt;
+    }
     shift_retention(row, age_ms);
     target.write(row);
   });
@@ -134,7 +140,10 @@ Result<BackupInfo> restore_store(const std::string& path, const StoreOptions& op
     backup::mark_target(*target.value(), info.cluster);
     stage = Stage::loading;
     store::databases::restore_settings(options, info.cluster, backup::read_settings(file));
-    backup::load_archive(file, info, **target, info.cluster);
+    const store::Directory directory = read_directory(options.url, info.cluster).value();
+    backup::load_archive(
+        file, info, **target,
+        {(*target)->describe().identity, info.cluster, directory.older_tool_version});
     stage = Stage::committing;
     (*target)->commit();
     return info;

@@ -1,6 +1,8 @@
 // detach_store. The first database changes last, so that the command can be repeated.
 #include <thread>
 
+#include "base/model/subscription.hpp"
+#include "store/custody.hpp"
 #include "store/databases/direct_link.hpp"
 #include "store/databases/pairing.hpp"
 #include "store/databases/pools.hpp"
@@ -70,11 +72,29 @@ void require_no_other_directory(DirectLink& first) {
                                   first.options().location + "; name that one with --cluster");
 }
 
+// The floor of epochs stays in force under the new identity, for each cluster with subscriptions.
+void keep_custody(DirectLink& link, const std::string& identity) {
+  Connection& db = link.db();
+  Rows clusters =
+      db.query("SELECT cluster FROM shardbus.types WHERE name = $1", {std::string(kRegistryType)});
+  while (clusters.next()) {
+    const std::string cluster = clusters.bytes(0);
+    const std::uint64_t older = load_directory(db, cluster).older_tool_version;
+    db.query(
+        "INSERT INTO shardbus.types (cluster, name, layout) VALUES ($1, $2, $3) "
+        "ON CONFLICT (cluster, name) DO UPDATE SET layout = $3",
+        {cluster, std::string(kReceiptType),
+         hand_over(load_receipt(db, cluster), {link.identity(), cluster, older},
+                   {identity, cluster, older})});
+  }
+}
+
 void adopt_copy(DirectLink& link, const std::string& identity, const Directory& directory) {
   Connection& db = link.db();
   const std::string& cluster = link.options().cluster;
   postgresql::upgrade_schema(db);
   db.script("BEGIN");
+  keep_custody(link, identity);
   db.query("UPDATE shardbus.meta SET identity = $1::text", {identity});
   db.query("UPDATE shardbus.leases SET owner = 0, expires_ms = 0");
   if (directory.version != 0) mark_as_added(db, cluster, directory);

@@ -1,6 +1,7 @@
 #include "store/databases/directory_table.hpp"
 
 #include "shardbus/codec.hpp"
+#include "store/custody.hpp"
 #include "store/databases/settings.hpp"
 #include "store/url.hpp"
 
@@ -39,11 +40,13 @@ struct StoredDirectory {
   std::map<std::string, std::vector<std::uint32_t>> types;
   std::map<std::string, StoredMove> moves;
   std::map<std::string, Tags> confined;
-  MSGPACK_DEFINE_MAP(format, databases, types, moves, confined)
+  std::optional<std::uint64_t> older_tool_version;  // such a tool erases it, which gives it away
+  MSGPACK_DEFINE_MAP(format, databases, types, moves, confined, older_tool_version)
 };
 
 std::string encode_directory(const Directory& directory) {
   StoredDirectory stored;
+  stored.older_tool_version = directory.older_tool_version;
   if (std::ranges::any_of(directory.databases, &Database::removed)) stored.format = 2;
   for (const Database& one : directory.databases) {
     stored.databases.push_back({one.name, one.url, one.identity, one.tags, one.connections});
@@ -85,6 +88,7 @@ Directory decode_directory(std::uint64_t version, std::string_view content) {
   if (!stored || !is_consistent(*stored))
     fail(Errc::store_corrupt, "the table shardbus.directory is damaged; restore its row");
   Directory directory{version};
+  directory.older_tool_version = stored->older_tool_version.value_or(version);
   for (const StoredDatabase& one : stored->databases)
     directory.databases.push_back({one.name, one.url, one.identity, one.tags, one.connections});
   directory.confined.insert(stored->confined.begin(), stored->confined.end());
@@ -119,6 +123,12 @@ void mark_as_added(Connection& db, const std::string& cluster, const Directory& 
       "INSERT INTO shardbus.directory VALUES ($1, greatest($3::bigint, 1), $2) "
       "ON CONFLICT (cluster) DO UPDATE SET version = excluded.version, content = $2",
       {cluster, encode_directory(directory), directory.version});
+}
+
+std::string load_receipt(Connection& db, const std::string& cluster) {
+  Rows row = db.query("SELECT layout FROM shardbus.types WHERE cluster = $1 AND name = $2",
+                      {cluster, std::string(kReceiptType)});
+  return row.next() ? row.bytes(0) : "";
 }
 
 std::uint32_t database_named(const Directory& directory, const std::string& name) {

@@ -20,6 +20,8 @@ void store_directory(Connection& db, const std::string& cluster, Directory& dire
 void mark_as_added(Connection& db, const std::string& cluster, const Directory& directory);
 void require_first(const Directory& directory, const std::string& identity,
                    const std::string& location);
+// See store/custody.hpp. Empty if there is none.
+std::string load_receipt(Connection& db, const std::string& cluster);
 
 // These check a command's arguments, and fail with invalid_argument.
 std::uint32_t database_named(const Directory& directory, const std::string& name);

@@ -1,4 +1,5 @@
-// Raises the floor of epochs in the databases that have a type, so that the others may be down.
+// Raises the floor of epochs in the databases that have or are getting a type. The others may be
+// down.
 #include "store/databases/routed.hpp"
 #include "store/databases/routing.hpp"
 
@@ -6,7 +7,7 @@ namespace shardbus::store::databases {
 namespace {
 
 // A move carries the floor along. One that ends before the raise reaches its source shows in the
-// next look at the homes.
+// next look at the homes. An older tool does not carry it, so the targets are raised too.
 class FloorRaise : public std::enable_shared_from_this<FloorRaise> {
  public:
   FloorRaise(std::shared_ptr<Routing> routing, std::string type, std::uint64_t at_least,
@@ -45,7 +46,8 @@ class FloorRaise : public std::enable_shared_from_this<FloorRaise> {
     auto found = [self = shared_from_this(),
                   roots](const Result<std::vector<std::uint32_t>>& homes) {
       if (!homes) return self->done_(homes.error());
-      self->homes_ = {homes->begin(), homes->end()};
+      self->homes_ = self->routing_->move_targets(self->type_);
+      self->homes_.insert(homes->begin(), homes->end());
       self->is_located_ = self->routing_->roots(self->type_) == roots;
       self->step();
     };

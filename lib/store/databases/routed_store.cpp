@@ -2,7 +2,9 @@
 #include <future>
 
 #include "base/model/server_mark.hpp"
+#include "store/custody.hpp"
 #include "store/databases/away.hpp"
+#include "store/databases/directory_table.hpp"
 #include "store/databases/routed.hpp"
 #include "store/databases/routing.hpp"
 #include "transport/threads.hpp"
@@ -294,6 +296,27 @@ class RoutedStore final : public Store,
   void raise_epoch_floor(std::string type, std::uint64_t at_least,
                          Done<std::uint64_t> done) override {
     raise_floor_in_homes(routing_, std::move(type), at_least, std::move(done));
+  }
+
+  // The directory is read last, so that a later raise knows the moves that this number covers.
+  void read_custody(Done<std::uint64_t> done) override {
+    auto read = [routing = routing_, identity = pools().at(0)->describe().identity,
+                 done = std::move(done)](const Result<std::string>& receipt) mutable {
+      if (!receipt) return done(receipt.error());
+      routing->refresh([routing, identity, receipt = *receipt,
+                        then = std::move(done)](const Result<bool>& refreshed) mutable {
+        // An older tool can move nothing with a directory that is damaged or too new.
+        const bool is_unreadable =
+            !refreshed && (refreshed.error().code() == Errc::store_corrupt ||
+                           refreshed.error().code() == Errc::version_mismatch);
+        if (!refreshed && !is_unreadable) return then(refreshed.error());
+        then(custody_of(receipt, {identity, routing->cluster(), routing->older_tool_version()}));
+      });
+    };
+    pools().run<std::string>(
+        0, CallKind::load,
+        [cluster = routing_->cluster()](Connection& db) { return load_receipt(db, cluster); },
+        std::move(read));
   }
 
   void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override {

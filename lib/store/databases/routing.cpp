@@ -26,6 +26,15 @@ Relocation relocation_of(const Fence& fence, std::uint32_t database, const Surve
           continues ? lease->second.second : 0};
 }
 
+// None once it is finished.
+std::set<std::uint32_t> targets_of(const Move& move) {
+  if (move.phase == MovePhase::moving) return {move.to};
+  std::set<std::uint32_t> targets;
+  if (move.phase != MovePhase::rolling_back) return targets;
+  for (const auto& [root, from] : move.from) targets.insert(from);
+  return targets;
+}
+
 }  // namespace
 
 struct Routing::Search {
@@ -81,11 +90,7 @@ void Routing::maintain() {
   std::unique_lock lock(mutex_);
   pools_->connect(directory_.databases);
   std::set<std::uint32_t> involved;
-  for (const auto& [type, move] : directory_.moves) {
-    if (move.phase == MovePhase::moving) involved.insert(move.to);
-    if (move.phase != MovePhase::rolling_back) continue;
-    for (const auto& [root, from] : move.from) involved.insert(from);
-  }
+  for (const auto& [type, move] : directory_.moves) involved.merge(targets_of(move));
   const std::vector<std::uint64_t> owners = owners_;
   lock.unlock();
   pools_->advance_pairings();
@@ -121,6 +126,17 @@ std::uint32_t Routing::roots(const std::string& type) const {
   const std::lock_guard lock(mutex_);
   const auto found = places_.find(type);
   return found == places_.end() ? 0 : static_cast<std::uint32_t>(found->second.size());
+}
+
+std::uint64_t Routing::older_tool_version() const {
+  const std::lock_guard lock(mutex_);
+  return directory_.older_tool_version;
+}
+
+std::set<std::uint32_t> Routing::move_targets(const std::string& type) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = directory_.moves.find(type);
+  return found == directory_.moves.end() ? std::set<std::uint32_t>() : targets_of(found->second);
 }
 
 std::uint32_t Routing::home(const EntityKey& key) const {

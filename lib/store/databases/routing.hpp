@@ -28,6 +28,10 @@ class Routing : public std::enable_shared_from_this<Routing> {
   [[nodiscard]] bool lists(const std::string& type) const;
   // 0 unless the type is listed.
   [[nodiscard]] std::uint32_t roots(const std::string& type) const;
+  // See Directory.
+  [[nodiscard]] std::uint64_t older_tool_version() const;
+  // The databases to which an unfinished move takes shards of the type.
+  [[nodiscard]] std::set<std::uint32_t> move_targets(const std::string& type) const;
   // The key's shard decides if it has one.
   [[nodiscard]] std::uint32_t home(const EntityKey& key) const;
   // Gives databases that had these keys at some moment during the call.

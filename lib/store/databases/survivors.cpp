@@ -179,6 +179,7 @@ Directory Survivors::rebuild_directory() {
                       databases()};
   directory.databases.front().url = first_.location;
   directory.confined = newest_.confined;
+  directory.older_tool_version = newest_.older_tool_version;
   for (const std::uint32_t number : numbers_) add_shards_of(number, directory);
   if (newest_.version == 1) return directory;  // Nothing has kept its moves up to date.
   for (const auto& [type, move] : newest_.moves) {

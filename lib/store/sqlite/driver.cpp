@@ -1,3 +1,4 @@
+#include "store/custody.hpp"
 #include "store/pooled_store.hpp"
 #include "store/sqlite/due_search.hpp"
 #include "store/sqlite/file_lock.hpp"
@@ -98,6 +99,11 @@ class FileSession final : public Session {
     sqlite::raise_epoch_floor(writer_, std::max(highest, at_least));
     tables.commit();
     return std::max(highest, at_least);
+  }
+
+  std::uint64_t custody() override {
+    Tables tables = reading(reader_);
+    return custody_of(tables.type(kReceiptType).layout, {identity_, options_.cluster});
   }
 
   std::vector<Outcome> commit(const Commit& commit) override {
