@@ -58,8 +58,6 @@ struct SHARDBUS_EXPORT Directory {
   std::map<std::string, Move, std::less<>> moves{};  // by type
   // A type that is listed has rows only in databases with all of these tags.
   std::map<std::string, Tags, std::less<>> confined{};
-  // The last version that a release before 0.4.0 has stored, or 0.
-  std::uint64_t older_tool_version = 0;
 
   [[nodiscard]] bool allows(std::string_view type, std::uint32_t database) const {
     const auto needs = confined.find(type);

@@ -15,7 +15,7 @@ inline constexpr const char* kReceiptType = "$custody";
 struct Holder {
   std::string_view identity;  // of the first database
   std::string_view cluster;
-  std::uint64_t older_tool_version = 0;  // see Directory
+  std::uint64_t older_tool_version = 0;  // see DirectoryRecord
 };
 
 // Each `receipt` is the stored one, and may be empty. One that is unreadable counts as missing,

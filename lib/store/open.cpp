@@ -232,6 +232,11 @@ Result<std::string> detach_store(
 void store::databases::require_pairings(const StoreOptions& /*first*/,
                                         const std::string& /*cluster*/) {}
 
+std::uint64_t store::databases::read_older_tool_version(const StoreOptions& /*first*/,
+                                                        const std::string& /*cluster*/) {
+  return 0;
+}
+
 void store::databases::restore_settings(const StoreOptions& /*target*/,
                                         const std::string& /*cluster*/,
                                         const Directory& /*saved*/) {}

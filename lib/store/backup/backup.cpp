@@ -35,10 +35,10 @@ void add_receipt(const Snapshot& snapshot, const std::string& cluster, Layouts& 
   if (!layouts.contains(kRegistryType)) return;
   const SnapshotPart& first = snapshot.parts.front();
   std::string& receipt = layouts[kReceiptType];
-  receipt = receipt_for_archive(receipt,
-                                {first.database->describe().identity, cluster,
-                                 snapshot.whereabouts.settings.older_tool_version},
-                                first.time_ms);
+  receipt = receipt_for_archive(
+      receipt,
+      {first.database->describe().identity, cluster, snapshot.whereabouts.older_tool_version},
+      first.time_ms);
 }
 
 bool has_views(const Snapshot& snapshot, const Layouts& layouts) {
@@ -67,11 +67,12 @@ void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& se
   });
 }
 
-Whereabouts locate_databases(const std::string& url, const std::string& cluster) {
-  const Directory directory = read_directory(url, cluster).value();
+Whereabouts locate_databases(const StoreOptions& options, const std::string& cluster) {
+  const Directory directory = read_directory(options.url, cluster).value();
   Whereabouts whereabouts{.version = directory.version, .homes = directory.types};
   whereabouts.settings.confined = directory.confined;
-  whereabouts.settings.older_tool_version = directory.older_tool_version;
+  if (directory.version != 0)
+    whereabouts.older_tool_version = databases::read_older_tool_version(options, cluster);
   std::vector<std::uint32_t> positions;  // in the snapshot, by number
   for (const Database& database : directory.databases) {
     positions.push_back(static_cast<std::uint32_t>(whereabouts.urls.size()));
@@ -91,7 +92,7 @@ Result<BackupInfo> back_up_to(const Target& target, const StoreOptions& options,
                               const std::string& cluster, const BackupProgress& progress) {
   try {
     BlockWriter file(target, progress);
-    const auto locate = [&] { return locate_databases(options.url, cluster); };
+    const auto locate = [&] { return locate_databases(options, cluster); };
     if (locate().urls.size() > 1) databases::require_pairings(options, cluster);
     return write_backup(options, cluster, locate, file);
   } catch (const ResultError& error) {

@@ -140,10 +140,9 @@ Result<BackupInfo> restore_store(const std::string& path, const StoreOptions& op
     backup::mark_target(*target.value(), info.cluster);
     stage = Stage::loading;
     store::databases::restore_settings(options, info.cluster, backup::read_settings(file));
-    const store::Directory directory = read_directory(options.url, info.cluster).value();
-    backup::load_archive(
-        file, info, **target,
-        {(*target)->describe().identity, info.cluster, directory.older_tool_version});
+    const std::uint64_t older = store::databases::read_older_tool_version(options, info.cluster);
+    backup::load_archive(file, info, **target,
+                         {(*target)->describe().identity, info.cluster, older});
     stage = Stage::committing;
     (*target)->commit();
     return info;

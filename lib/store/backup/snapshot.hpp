@@ -15,7 +15,8 @@ struct Whereabouts {
   std::uint64_t version = 0;
   // The database of each root shard. Other types are in the first.
   std::map<std::string, std::vector<std::uint32_t>, std::less<>> homes{};
-  Directory settings{};  // see ArchiveWriter
+  Directory settings{};                  // see ArchiveWriter
+  std::uint64_t older_tool_version = 0;  // see Holder
 
   // The database with the current version of a row that has an id. A move leaves copies in others.
   [[nodiscard]] std::size_t home(const Row& row) const;

@@ -89,7 +89,7 @@ void keep_custody(DirectLink& link, const std::string& identity) {
   }
 }
 
-void adopt_copy(DirectLink& link, const std::string& identity, const Directory& directory) {
+void adopt_copy(DirectLink& link, const std::string& identity, const DirectoryRecord& directory) {
   Connection& db = link.db();
   const std::string& cluster = link.options().cluster;
   postgresql::upgrade_schema(db);
@@ -109,7 +109,7 @@ std::string detach(const DriverOptions& options, const std::map<std::string, std
   if (first.identity().empty())
     fail(Errc::config_mismatch, options.location + " has no shardbus schema; check the URL");
   first.lock_out_others();
-  Directory directory = first.directory();
+  DirectoryRecord directory = first.directory();
   if (directory.version == 0) {
     require_no_other_directory(first);
     directory.databases.push_back({"first", options.location, first.identity()});

@@ -14,9 +14,9 @@ DirectLink::DirectLink(DriverOptions options)
   identity_ = postgresql::prepare_database(*db_, look, {});
 }
 
-Directory DirectLink::directory() {
+DirectoryRecord DirectLink::directory() {
   return postgresql::schema_version(*db_) > 1 ? load_directory(*db_, options_.cluster)
-                                              : Directory();
+                                              : DirectoryRecord();
 }
 
 void DirectLink::lock_out_others() {

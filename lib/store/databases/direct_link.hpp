@@ -16,7 +16,7 @@ class DirectLink {
   // Empty if it had no schema.
   [[nodiscard]] const std::string& identity() const { return identity_; }
   // Version 0 if it has none.
-  [[nodiscard]] Directory directory();
+  [[nodiscard]] DirectoryRecord directory();
   // Takes the lock that Fleet takes, until the connection ends.
   void lock_out_others();
 

@@ -44,7 +44,7 @@ struct StoredDirectory {
   MSGPACK_DEFINE_MAP(format, databases, types, moves, confined, older_tool_version)
 };
 
-std::string encode_directory(const Directory& directory) {
+std::string encode_directory(const DirectoryRecord& directory) {
   StoredDirectory stored;
   stored.older_tool_version = directory.older_tool_version;
   if (std::ranges::any_of(directory.databases, &Database::removed)) stored.format = 2;
@@ -78,7 +78,7 @@ bool is_consistent(const StoredDirectory& stored) {
   return valid;
 }
 
-Directory decode_directory(std::uint64_t version, std::string_view content) {
+DirectoryRecord decode_directory(std::uint64_t version, std::string_view content) {
   if (const auto header = unpack<DirectoryHeader>(content);
       header && header->format > kDirectoryFormat) {
     fail(Errc::version_mismatch, "the directory of databases has format " +
@@ -87,8 +87,7 @@ Directory decode_directory(std::uint64_t version, std::string_view content) {
   const auto stored = unpack<StoredDirectory>(content);
   if (!stored || !is_consistent(*stored))
     fail(Errc::store_corrupt, "the table shardbus.directory is damaged; restore its row");
-  Directory directory{version};
-  directory.older_tool_version = stored->older_tool_version.value_or(version);
+  DirectoryRecord directory{{version}, stored->older_tool_version.value_or(version)};
   for (const StoredDatabase& one : stored->databases)
     directory.databases.push_back({one.name, one.url, one.identity, one.tags, one.connections});
   directory.confined.insert(stored->confined.begin(), stored->confined.end());
@@ -101,14 +100,14 @@ Directory decode_directory(std::uint64_t version, std::string_view content) {
 
 }  // namespace
 
-Directory load_directory(Connection& db, const std::string& cluster, std::uint64_t known) {
+DirectoryRecord load_directory(Connection& db, const std::string& cluster, std::uint64_t known) {
   Rows row = db.query(
       "SELECT version, content FROM shardbus.directory WHERE cluster = $1 AND version > $2",
       {cluster, known});
-  return row.next() ? decode_directory(row.u64(0), row.view(1)) : Directory();
+  return row.next() ? decode_directory(row.u64(0), row.view(1)) : DirectoryRecord();
 }
 
-void store_directory(Connection& db, const std::string& cluster, Directory& directory) {
+void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory) {
   Rows stored = db.query(
       "INSERT INTO shardbus.directory AS d VALUES ($1, $2, $3) ON CONFLICT (cluster) DO UPDATE "
       "SET version = $2, content = $3 WHERE d.version = $2 - 1 RETURNING version",
@@ -118,7 +117,7 @@ void store_directory(Connection& db, const std::string& cluster, Directory& dire
   ++directory.version;
 }
 
-void mark_as_added(Connection& db, const std::string& cluster, const Directory& directory) {
+void mark_as_added(Connection& db, const std::string& cluster, const DirectoryRecord& directory) {
   db.query(
       "INSERT INTO shardbus.directory VALUES ($1, greatest($3::bigint, 1), $2) "
       "ON CONFLICT (cluster) DO UPDATE SET version = excluded.version, content = $2",

@@ -11,13 +11,20 @@ using postgresql::Rows;
 
 inline constexpr std::size_t kDatabasesMax = 64;
 
+// The public type keeps its layout for programs that were linked with a release.
+struct DirectoryRecord : Directory {
+  // The last version that a release before 0.4.0 has stored, or 0; see store/custody.hpp.
+  std::uint64_t older_tool_version = 0;
+  bool operator==(const DirectoryRecord&) const = default;
+};
+
 // Version 0 and no databases unless the stored one is newer than `known`.
-Directory load_directory(Connection& db, const std::string& cluster, std::uint64_t known = 0);
+DirectoryRecord load_directory(Connection& db, const std::string& cluster, std::uint64_t known = 0);
 // Stores it as the next version. Fails if another has been stored since it was loaded.
-void store_directory(Connection& db, const std::string& cluster, Directory& directory);
+void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory);
 // The other databases keep a copy, so that none is mistaken for the first, and so that the first
 // can be restored.
-void mark_as_added(Connection& db, const std::string& cluster, const Directory& directory);
+void mark_as_added(Connection& db, const std::string& cluster, const DirectoryRecord& directory);
 void require_first(const Directory& directory, const std::string& identity,
                    const std::string& location);
 // See store/custody.hpp. Empty if there is none.

@@ -13,7 +13,7 @@ class Fleet {
   explicit Fleet(const DriverOptions& first);
 
   [[nodiscard]] const std::string& cluster() const { return options_.cluster; }
-  [[nodiscard]] Directory& directory() { return directory_; }
+  [[nodiscard]] DirectoryRecord& directory() { return directory_; }
   void save() { store_directory(at(0), cluster(), directory_); }
 
   Connection& at(std::uint32_t number);
@@ -36,7 +36,7 @@ class Fleet {
   void lock_out_others(Link& link);
 
   DriverOptions options_;
-  Directory directory_;
+  DirectoryRecord directory_;
   std::map<std::uint32_t, std::unique_ptr<Link>> links_;
   std::unique_ptr<Link> examined_;
 };

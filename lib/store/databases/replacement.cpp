@@ -56,7 +56,7 @@ void Replacement::refuse_other_shards(const Directory& directory, std::uint32_t 
   }
 }
 
-void Replacement::publish(Directory directory, std::uint32_t number) {
+void Replacement::publish(DirectoryRecord directory, std::uint32_t number) {
   Connection& db = link_.db();
   db.call("CALL shardbus.accept_history($1)", {});
   db.script("BEGIN");

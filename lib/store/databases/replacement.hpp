@@ -14,7 +14,7 @@ class Replacement {
   // Creates the schema, sets the mark, and removes what an interrupted restore has loaded.
   void prepare();
   // Once it has its rows, makes it database `number` of the directory, in one transaction.
-  void publish(Directory directory, std::uint32_t number);
+  void publish(DirectoryRecord directory, std::uint32_t number);
 
  private:
   void require_vacant();

@@ -67,7 +67,7 @@ class Restoration {
     Replacement target(first_, lost.identity);
     if (lost.url != first_.location) require_lost(lost, first_);
     survivors.require_orphaned();
-    const Directory directory = survivors.rebuild_directory();
+    const DirectoryRecord directory = survivors.rebuild_directory();
     target.prepare();
     survivors.keep_copy(directory);
     fill(target, first_, directory, 0);
@@ -91,7 +91,7 @@ class Restoration {
   }
 
  private:
-  void fill(Replacement& target, const DriverOptions& options, const Directory& directory,
+  void fill(Replacement& target, const DriverOptions& options, const DirectoryRecord& directory,
             std::uint32_t number) {
     stage_ = RestoreStage::loading;
     backup::load_share(file_, info_, directory, number, *open_postgresql_rows(options));
@@ -119,6 +119,15 @@ Status restore_failure(const Status& error, RestoreStage stage) {
 
 }  // namespace
 
+std::uint64_t read_older_tool_version(const StoreOptions& first, const std::string& cluster) {
+  if (parse_store_url(first.url).driver != Driver::postgresql) return 0;
+  DriverOptions options = options_for({"first", first.url}, {});
+  options.cluster = cluster;
+  options.timeout = first.timeout;
+  options.read_only = true;
+  return DirectLink(options).directory().older_tool_version;
+}
+
 void restore_settings(const StoreOptions& target, const std::string& cluster,
                       const Directory& saved) {
   if (saved.databases.empty() || parse_store_url(target.url).driver != Driver::postgresql) return;
@@ -127,7 +136,7 @@ void restore_settings(const StoreOptions& target, const std::string& cluster,
   options.timeout = target.timeout;
   const auto db = postgresql::Hosts(options).connect_to_newest().connection;
   const std::string identity = postgresql::prepare_database(*db, options, {});
-  Directory directory = load_directory(*db, cluster);
+  DirectoryRecord directory = load_directory(*db, cluster);
   if (directory.databases.empty())
     directory.databases.push_back({"first", options.location, identity});
   // What an operator has set on the target describes that server better.

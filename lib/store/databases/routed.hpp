@@ -17,6 +17,8 @@ void require_pairings(const StoreOptions& first, const std::string& cluster);
 // See detach_store. Throws ResultError.
 std::string detach(const DriverOptions& options, const std::map<std::string, std::string>& urls,
                    milliseconds lease_time);
+// See DirectoryRecord. It is 0 unless the store is PostgreSQL. Throws ResultError.
+std::uint64_t read_older_tool_version(const StoreOptions& first, const std::string& cluster);
 // Gives the target of a whole restore the confinements of `saved`, and the tags and pool size of
 // its first database. Does nothing unless it is PostgreSQL. Throws ResultError.
 void restore_settings(const StoreOptions& target, const std::string& cluster,

@@ -50,17 +50,17 @@ void Routing::refresh(Store::Done<bool> done) {
   std::unique_lock lock(mutex_);
   const std::uint64_t known = directory_.version;
   lock.unlock();
-  pools_->run<Directory>(
+  pools_->run<DirectoryRecord>(
       0, CallKind::load,
       [cluster = cluster_, known](Connection& db) { return load_directory(db, cluster, known); },
-      [self = shared_from_this(), done = std::move(done)](Result<Directory> loaded) mutable {
+      [self = shared_from_this(), done = std::move(done)](Result<DirectoryRecord> loaded) mutable {
         if (!loaded) return done(loaded.error());
         self->adopt(std::move(*loaded));
         done(true);
       });
 }
 
-void Routing::adopt(Directory directory) {
+void Routing::adopt(DirectoryRecord directory) {
   if (directory.version == 0) return;
   const Description first = pools_->at(0)->describe();
   const std::lock_guard lock(mutex_);

@@ -28,7 +28,7 @@ class Routing : public std::enable_shared_from_this<Routing> {
   [[nodiscard]] bool lists(const std::string& type) const;
   // 0 unless the type is listed.
   [[nodiscard]] std::uint32_t roots(const std::string& type) const;
-  // See Directory.
+  // See DirectoryRecord.
   [[nodiscard]] std::uint64_t older_tool_version() const;
   // The databases to which an unfinished move takes shards of the type.
   [[nodiscard]] std::set<std::uint32_t> move_targets(const std::string& type) const;
@@ -50,7 +50,7 @@ class Routing : public std::enable_shared_from_this<Routing> {
     std::uint64_t ticket = 0;  // of the cut-over that this process saw bring it there
   };
 
-  void adopt(Directory directory);
+  void adopt(DirectoryRecord directory);
   void search(const std::shared_ptr<Search>& state);
 
   const std::shared_ptr<Pools> pools_;
@@ -58,7 +58,7 @@ class Routing : public std::enable_shared_from_this<Routing> {
   const bool read_only_;
   std::atomic<bool> refreshing_{false};
   mutable std::mutex mutex_;
-  Directory directory_;
+  DirectoryRecord directory_;
   std::map<std::string, std::vector<Place>> places_;  // by type and root
   std::vector<std::uint64_t> owners_;
 };

@@ -84,7 +84,7 @@ Survivors::Survivors(DriverOptions first, const std::vector<std::string>& urls, 
              (visited_.empty() ? "" : " (" + visited_.begin()->second + ")") +
              "; name one with --survivor, or leave out --database if none is left");
   }
-  for (Directory followed; followed != newest_;) {
+  for (DirectoryRecord followed; followed != newest_;) {
     followed = newest_;
     for (const Database& one : std::span(followed.databases).subspan(1)) {
       if (!one.removed() && !links_.contains(one.identity)) visit(one.url, false);
@@ -113,7 +113,7 @@ void Survivors::require_orphaned() {
 void Survivors::visit(const std::string& url, bool required) {
   if (!visited_.emplace(url, url + " is another database").second) return;
   std::unique_ptr<DirectLink> link;
-  Directory copy;
+  DirectoryRecord copy;
   try {
     link = std::make_unique<DirectLink>(options_for({"", url}, first_));
     copy = link->directory();
@@ -169,17 +169,17 @@ void Survivors::add_shards_of(std::uint32_t number, Directory& directory) {
   }
 }
 
-Directory Survivors::rebuild_directory() {
+DirectoryRecord Survivors::rebuild_directory() {
   for (const std::uint32_t number : numbers_) {
     complete_cut_overs(at(number));
     cancel_arrivals(at(number), first_.cluster, 0);
   }
   // Running nodes adopt only a version above the lost one, which rose by less than 1 a millisecond.
-  Directory directory{std::max(newest_.version, static_cast<std::uint64_t>(unix_now_ms())),
-                      databases()};
+  DirectoryRecord directory{
+      {std::max(newest_.version, static_cast<std::uint64_t>(unix_now_ms())), databases()},
+      newest_.older_tool_version};
   directory.databases.front().url = first_.location;
   directory.confined = newest_.confined;
-  directory.older_tool_version = newest_.older_tool_version;
   for (const std::uint32_t number : numbers_) add_shards_of(number, directory);
   if (newest_.version == 1) return directory;  // Nothing has kept its moves up to date.
   for (const auto& [type, move] : newest_.moves) {
@@ -190,7 +190,7 @@ Directory Survivors::rebuild_directory() {
   return directory;
 }
 
-void Survivors::keep_copy(const Directory& directory) {
+void Survivors::keep_copy(const DirectoryRecord& directory) {
   for (const std::uint32_t number : numbers_) mark_as_added(at(number), first_.cluster, directory);
 }
 

@@ -26,8 +26,8 @@ class Survivors {
   // Fails if one of them works with a first database that still answers.
   void require_orphaned();
   // A copy may be out of date, so this asks each database for its shards. The first gets the rest.
-  Directory rebuild_directory();
-  void keep_copy(const Directory& directory);
+  DirectoryRecord rebuild_directory();
+  void keep_copy(const DirectoryRecord& directory);
 
  private:
   void visit(const std::string& url, bool required);
@@ -36,7 +36,7 @@ class Survivors {
   Connection& at(std::uint32_t number) { return links_.at(databases().at(number).identity)->db(); }
 
   DriverOptions first_;
-  Directory newest_;
+  DirectoryRecord newest_;
   std::map<std::string, std::unique_ptr<DirectLink>> links_;  // by identity
   std::map<std::string, std::string> visited_;                // why a URL was of no use
   std::set<std::uint32_t> numbers_;
