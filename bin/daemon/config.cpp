@@ -158,6 +158,15 @@ void check_stores(Config& config) {
     refuse("downing", "lease-majority needs a PostgreSQL store; set store to postgresql://...");
 }
 
+void check_topic(Config& config) {
+  if (config.options.builtin_topic || was_refused(config, "builtin_topic")) return;
+  const TopicRetention& given = config.options.topic;
+  if (given.events != TopicRetention().events)
+    report({{"topic_keep_events", "needs builtin_topic"}}, config);
+  if (given.age != TopicRetention().age)
+    report({{"topic_keep_age", "needs builtin_topic"}}, config);
+}
+
 void check_pull_and_pub(Config& config) {
   // An option whose value was refused is not also reported as missing.
   for (const char* key : {"store", "pub_listen", "pub_type"}) {
@@ -230,6 +239,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   prepare_testing(config);
   check_together(config);
   check_stores(config);
+  check_topic(config);
   check_pull_and_pub(config);
   check_authentication(config);
   return config;
