@@ -56,3 +56,13 @@ def test_state_reveals_the_erased_events_that_wait_for_a_subscriber():
         operate(node, "resume", "late", "brief")
         wait_until(lambda: node.ctl("state", "brief", "a").stdout.startswith("nothing is stored"),
                    "the events are deleted", TIMEOUT)
+
+
+def test_describe_marks_the_methods_that_nobody_can_call():
+    with Cluster(*PATIENT, "--store", "memory") as cluster:
+        (node,) = cluster.start("a")
+        cluster.worker(node, [Brief, archive("late", "brief", on_notice="note")])
+        lines = node.ctl("describe", "late").stdout.splitlines()
+        marked = {one.split("(")[0].strip(): one.split("  [")[1] for one in lines if "  [" in one}
+        assert marked == {"record": "only for events of brief]", "texts": "read_only]",
+                          "note": "only for notices of brief]"}

@@ -77,9 +77,17 @@ std::string render_type_releases(const Json& type, std::int64_t now_ms) {
   return render_records(rows) + notes;
 }
 
-std::string method_line(const Json& method) {
+std::string method_line(const Json& method, const Json& subscriptions) {
   std::string flags;
-  for (const Json& flag : method.at("flags")) flags += (flags.empty() ? "" : ", ") + cell(flag);
+  const auto add = [&flags](const std::string& flag) {
+    flags += (flags.empty() ? "" : ", ") + flag;
+  };
+  for (const Json& flag : method.at("flags")) add(cell(flag));
+  for (const auto& [source, spec] : subscriptions.items()) {
+    if (spec.at("method") == method.at("name")) add("only for events of " + printable(source));
+    if (spec.value("on_notice", Json()) == method.at("name"))
+      add("only for notices of " + printable(source));
+  }
   const std::string parameters = method.at("parameters");
   return "  " + cell(method.at("name")) + "(" + printable(parameters) + ") -> " +
          cell(method.at("reply")) + (flags.empty() ? "" : "  [" + flags + "]") + "\n";
@@ -132,7 +140,8 @@ std::string render_description(const Json& release) {
     for (const Json& event : release.at("events")) text += "  " + cell(event) + "\n";
   }
   text += "\nmethods:\n";
-  for (const Json& method : release.at("methods")) text += method_line(method);
+  const Json subscriptions = description.value("subscriptions", Json::object());
+  for (const Json& method : release.at("methods")) text += method_line(method, subscriptions);
   if (description.at("open") == true) return text + "  (it may have methods that are not listed)\n";
   return release.at("methods").empty() ? text + "  none\n" : text;
 }
