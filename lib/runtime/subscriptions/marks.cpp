@@ -87,7 +87,7 @@ Status Marks::unpark(Record& record, const Delivery& command, std::string_view n
     return {Errc::invalid_argument, source + " is parked at revision " +
                                         std::to_string(failure.revision) + ", and not " +
                                         std::to_string(command.to.at.revision) +
-                                        "; `shardbusctl subscriptions` shows why, and the command"};
+                                        "; `shardbusctl subscriptions` shows the command"};
   }
   // After a replay, a purge or a trim, a notice can fail at the revision at which an event had
   // failed.
