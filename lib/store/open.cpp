@@ -229,8 +229,10 @@ Result<std::string> detach_store(
 }
 
 #ifndef SHARDBUS_WITH_POSTGRESQL
-void store::databases::require_pairings(const StoreOptions& /*first*/,
-                                        const std::string& /*cluster*/) {}
+std::uint64_t store::databases::check_added_databases(const StoreOptions& /*first*/,
+                                                      const std::string& /*cluster*/) {
+  return 0;
+}
 
 std::uint64_t store::databases::read_older_tool_version(const StoreOptions& /*first*/,
                                                         const std::string& /*cluster*/) {

@@ -10,6 +10,7 @@ import released
 import shardbus
 from daemons import BIN
 from mixed_cluster import Mixed
+from postgres import program as postgres_program
 from waiting import wait_until
 
 
@@ -200,7 +201,7 @@ def running(cluster, name, hosted):
     assert node.stop() == 0
 
 
-def begin_with_uneven_epochs(url, sources):
+def write_with_uneven_epochs(url, sources):
     """The first of four shards has a higher epoch than the others, and has written all sources."""
     with Mixed("--store", url, "--builtin-types=false") as cluster:
         for _ in range(4):
@@ -208,8 +209,17 @@ def begin_with_uneven_epochs(url, sources):
                 add(node, sources)
         with running(cluster, "new", [counter_with(4)]) as node:
             add(node, "abcdefgh")
-        with running(cluster, "new", [subscriber("now")]) as node:
-            wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_source")
+
+
+def begin_without_source(url):
+    with (Mixed("--store", url, "--builtin-types=false") as cluster,
+          running(cluster, "new", [subscriber("now")]) as node):
+        wait_until(lambda: node.admin("subscriptions")[0]["state"] == "no_source")
+
+
+def begin_with_uneven_epochs(url, sources):
+    write_with_uneven_epochs(url, sources)
+    begin_without_source(url)
 
 
 def write_with_old_node(url, shards, sources):
@@ -272,6 +282,26 @@ def test_a_move_by_the_older_tool_hides_no_loss(new_database, tool):
     order("new", url, "move", "counter", "--rollback")
     reported = written + untouched if tool == "old" else written
     assert expired_after_upgrade(url) == dict.fromkeys(reported, 1)
+
+
+def test_a_failover_that_forgets_such_a_move_hides_no_loss(new_database):
+    def sql(text):
+        subprocess.run([postgres_program("psql"), "-Xq", "-vON_ERROR_STOP=1", "-c", text, url],
+                       check=True)
+
+    untouched, written = ([f"{kind} {n}" for n in range(8)] for kind in "uw")
+    url = new_database()
+    write_with_uneven_epochs(url, untouched + written)
+    order("new", url, "add", "second", new_database())
+    order("new", url, "add", "third", new_database())
+    order("new", url, "move", "counter", "--to", "second")
+    order("new", url, "move", "counter", "--drop-source")
+    begin_without_source(url)
+    sql("CREATE TABLE replicated AS TABLE shardbus.directory")
+    order("old", url, "move", "counter", "--to", "third")
+    sql("DELETE FROM shardbus.directory; INSERT INTO shardbus.directory TABLE replicated")
+    write_with_old_node(url, 4, written)
+    assert expired_after_upgrade(url) == dict.fromkeys(written + untouched, 1)
 
 
 def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(new_database):

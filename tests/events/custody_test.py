@@ -12,6 +12,7 @@ from archives import archive, await_kept, await_row, kept, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
 from rooms import Brief, post
+from waiting import wait_until
 
 FIXTURE = pathlib.Path(__file__).with_name("fixtures") / "custody-1.sbb"
 SOURCES = 40
@@ -28,9 +29,9 @@ def running(url, *hosted):
         assert node.stop() == 0
 
 
-def write_trimmed_sources(url):
+def write_trimmed_sources(url, count=SOURCES):
     with running(url, Brief) as node:
-        for name in range(SOURCES):
+        for name in range(count):
             post(node.client.entity("brief", str(name)), 1, 2)
 
 
@@ -42,7 +43,9 @@ def subscribe(url):
 def notices(url):
     with running(url, Brief, Late) as node:
         operate(node, "wait", "late", "brief")
-        return kept(node, "late", "all")
+        found = kept(node, "late", "all")
+        assert node.log().count("subscription.start_unknown") == (1 if found else 0)
+        return found
 
 
 def back_up_a_custody(folder):
@@ -59,18 +62,42 @@ class Databases:
         self.postgres = postgres
         self.first, self.second = postgres.new_database(), postgres.new_database()
         write_trimmed_sources(self.first)
-        self.order("add", "second", self.second.replace(f":{postgres.password}", ""))
+        self.order("add", "second", self.without_password(self.second))
+
+    def without_password(self, url):
+        return url.replace(f":{self.postgres.password}", "")
 
     def order(self, *words):
         ctl_json("store", *words, "--store", self.first)
 
-    def change_directory_as_older_tool(self, **changes):
+    def change_directory_as_older_tool(self, url=None, **changes):
+        url = url or self.first
         ((content,),) = self.postgres.sql("SELECT encode(content, 'hex') FROM shardbus.directory",
-                                          self.first)
+                                          url)
         directory = msgpack.unpackb(bytes.fromhex(content), strict_map_key=False) | changes
-        del directory["older_tool_version"]
+        directory.pop("older_tool_version", None)
         self.postgres.sql("UPDATE shardbus.directory SET version = version + 1, content = "
-                          f"decode('{msgpack.packb(directory).hex()}', 'hex')", self.first)
+                          f"decode('{msgpack.packb(directory).hex()}', 'hex')", url)
+
+    def clone(self, url):
+        self.postgres.sql(f"CREATE DATABASE {(name := url.rpartition('/')[2])}_2 TEMPLATE {name}")
+        return url + "_2"
+
+    def take(self, step, folder):
+        if step == "move":
+            self.order("move", "brief", "--to", "second")
+        elif step == "detach":
+            self.first, second = self.clone(self.first), self.clone(self.second)
+            self.order("detach", "--lease-time", "1s", "--database",
+                       f"second={self.without_password(second)}")
+        elif step == "restore":
+            self.order("backup", f"{folder}/all.sbb")
+            self.first = self.postgres.new_database()
+            self.order("restore", f"{folder}/all.sbb")
+        elif step == "restore first":
+            self.order("backup", f"{folder}/all.sbb")
+            self.postgres.drop_schema(self.first)
+            self.order("restore", f"{folder}/all.sbb", "--database", "first")
 
 
 @pytest.fixture(name="databases")
@@ -94,7 +121,15 @@ def test_a_restore_that_only_copies_the_receipt_ends_it(postgres):
     assert notices(url) == DOUBTED
 
 
-@pytest.mark.parametrize("step", ["move", "restore", "restore first"])
+def test_each_of_many_sources_reports_it(postgres):
+    url = postgres.new_database()
+    write_trimmed_sources(url, 10 * SOURCES)
+    subscribe(url)
+    postgres.sql("UPDATE shardbus.meta SET identity = repeat('0', 32)", url)
+    assert notices(url) == 10 * DOUBTED
+
+
+@pytest.mark.parametrize("step", ["nothing", "restore", "restore first", "detach"])
 @pytest.mark.parametrize("older_tool", ["before", "after"])
 def test_only_an_older_tool_after_the_start_ends_it(databases, tmp_path, step, older_tool):
     if older_tool == "before":
@@ -102,15 +137,59 @@ def test_only_an_older_tool_after_the_start_ends_it(databases, tmp_path, step, o
     subscribe(databases.first)
     if older_tool == "after":
         databases.change_directory_as_older_tool()
-    databases.order("move", "brief", "--to", "second")
-    databases.order("backup", f"{tmp_path}/all.sbb")
-    if step == "restore":
-        databases.first = databases.postgres.new_database()
-        databases.order("restore", f"{tmp_path}/all.sbb")
-    elif step == "restore first":
-        databases.postgres.drop_schema(databases.first)
-        databases.order("restore", f"{tmp_path}/all.sbb", "--database", "first")
+    databases.take("move", tmp_path)
+    databases.take(step, tmp_path)
     assert notices(databases.first) == (TRUSTED if older_tool == "before" else DOUBTED)
+
+
+@pytest.mark.parametrize("step", ["nothing", "move", "restore", "restore first", "detach"])
+def test_a_change_that_only_a_copy_of_the_directory_shows_ends_it(databases, tmp_path, step):
+    """A failover of the first database can lose all that the older tool has written there."""
+    subscribe(databases.first)
+    databases.change_directory_as_older_tool(databases.second)
+    databases.take(step, tmp_path)
+    assert notices(databases.first) == DOUBTED
+
+
+@pytest.mark.parametrize("step", ["nothing", "restore", "restore first", "detach"])
+def test_a_subscription_from_after_that_failover_keeps_it(databases, tmp_path, step):
+    databases.change_directory_as_older_tool(databases.second)
+    subscribe(databases.first)
+    databases.take(step, tmp_path)
+    assert notices(databases.first) == TRUSTED
+
+
+@pytest.mark.parametrize("changes", [1, 2, 3])
+def test_the_older_tool_cannot_repeat_the_lost_version(databases, changes):
+    for _ in range(3):
+        databases.change_directory_as_older_tool(databases.second)
+    subscribe(databases.first)
+    for _ in range(changes):
+        databases.change_directory_as_older_tool()
+    assert notices(databases.first) == DOUBTED
+
+
+def test_a_newer_copy_does_not_hide_that_change_from_a_restore(databases, tmp_path):
+    third = databases.postgres.new_database()
+    databases.order("add", "third", databases.without_password(third))
+    subscribe(databases.first)
+    databases.order("backup", f"{tmp_path}/all.sbb")
+    databases.change_directory_as_older_tool(databases.second)
+    databases.postgres.sql("UPDATE shardbus.directory SET version = version + 5", third)
+    databases.postgres.drop_schema(databases.first)
+    databases.order("restore", f"{tmp_path}/all.sbb", "--database", "first")
+    databases.order("remove", "second", "--lost")
+    assert notices(databases.first) == DOUBTED
+
+
+def test_a_damaged_copy_of_the_directory_stops_no_node_or_tool(databases, tmp_path):
+    subscribe(databases.first)
+    databases.postgres.sql(r"UPDATE shardbus.directory SET content = '\xc1'", databases.second)
+    databases.order("backup", f"{tmp_path}/all.sbb")
+    with running(databases.first, Brief) as node:
+        wait_until(lambda: "database=second" in node.log(), "the node has opened it")
+    databases.take("move", tmp_path)
+    assert notices(databases.first) == TRUSTED
 
 
 def test_a_detached_clone_keeps_it(postgres):

@@ -289,9 +289,22 @@ void RegistryKeeper::adopt(Registry registry) {
   unlisted_.on_read(registry_, registry);
   registry_ = std::move(registry);
   review_servers();
+  report_lost_floors();
   const bool is_used =
       !declared_.empty() || !std::ranges::all_of(registry_.all(), &Subscription::removed);
   next_poll_ = is_used ? parts_.context.now + kRegistryPoll : kNever;
+}
+
+void RegistryKeeper::report_lost_floors() {
+  for (const Subscription& one : registry_.all()) {
+    if (one.removed || one.has_origins || !one.has_lost_floor(custody_)) continue;
+    if (!reported_floors_.insert(one.number).second) continue;
+    parts_.context.listener->log(
+        LogLevel::warn, "subscription.start_unknown",
+        one.label() + " error=a release before 0.4.0 may have restored or changed the databases " +
+            "since its start, so sources that it has not reached report all trimmed events as " +
+            "expired");
+  }
 }
 
 void RegistryKeeper::write() {

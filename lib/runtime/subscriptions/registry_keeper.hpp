@@ -1,6 +1,8 @@
 // Keeps this node's copy of the registry in step with the store, and stores what its hosts declare.
 #pragma once
 
+#include <set>
+
 #include "core/subscription/timeline_fence.hpp"
 #include "core/subscription/unlisted.hpp"
 #include "runtime/durable/document_store.hpp"
@@ -110,6 +112,7 @@ class RegistryKeeper {
                     const std::function<void(const runtime::DocumentStore::Loaded&)>& done);
   void on_read(const runtime::DocumentStore::Loaded& loaded);
   void adopt(Registry registry);
+  void report_lost_floors();
   void write();
   void end_changes(const Status& outcome);
 
@@ -120,6 +123,7 @@ class RegistryKeeper {
   Unlisted unlisted_;
   std::uint64_t revision_ = 0, changes_ = 0, custody_ = 0;
   bool reads_custody_ = false;
+  std::set<std::uint32_t> reported_floors_;  // by the numbers of their subscriptions
   std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read
   std::map<Key, Declared> declared_;
   std::vector<DatabaseServer> servers_;

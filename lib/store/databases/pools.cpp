@@ -46,6 +46,13 @@ DriverOptions options_for(const Database& database, DriverOptions first) {
   return first;
 }
 
+DriverOptions options_for_first(const StoreOptions& first, const std::string& cluster) {
+  DriverOptions options = options_for({"first", first.url}, {});
+  options.cluster = cluster;
+  options.timeout = first.timeout;
+  return options;
+}
+
 void require_identity(const Database& database, const std::string& identity) {
   if (identity == database.identity) return;
   fail(Errc::config_mismatch, redact_store_url(database.url) +
@@ -60,7 +67,9 @@ Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
       log_(std::move(log)),
       slots_{{std::static_pointer_cast<SessionStore>(std::move(first))}} {}
 
-void Pools::connect(const std::vector<Database>& databases) {
+void Pools::connect(const DirectoryRecord& directory) {
+  const std::vector<Database>& databases = directory.databases;
+  older_tool_version_ = directory.older_tool_version;
   const std::lock_guard lock(mutex_);
   if (closed_) return;
   slots_.resize(std::max(slots_.size(), databases.size()));
@@ -86,18 +95,21 @@ void Pools::connect(const std::vector<Database>& databases) {
   }
 }
 
+std::unique_ptr<Connection> Pools::connect_first() {
+  auto db = postgresql::Hosts(options_).connect_to_newest().connection;
+  first_run_ = postgresql::identify(*db, options_).run;
+  return db;
+}
+
 // The first database may be down by the time that this one comes up, so its run is remembered.
-void Pools::require_pairing(const Database& database, const DriverOptions& options) {
-  const auto connect_first = [this] {
-    auto db = postgresql::Hosts(options_).connect_to_newest().connection;
-    first_run_ = postgresql::identify(*db, options_).run;
-    return db;
-  };
+std::unique_ptr<Connection> Pools::connect_paired(const Database& database,
+                                                  const DriverOptions& options) {
   if (first_run_ == 0) connect_first();
-  const auto added = postgresql::Hosts(options).connect_to_newest().connection;
-  if (read_pairing(*added, database.identity, options_).run == first_run_) return;
-  if (postgresql::schema_version(*added) > 1)
+  auto added = postgresql::Hosts(options).connect_to_newest().connection;
+  if (read_pairing(*added, database.identity, options_).run != first_run_ &&
+      postgresql::schema_version(*added) > 1)
     PairingCheck(*connect_first(), *added, database, options_).require();
+  return added;
 }
 
 void Pools::advance_pairings() {
@@ -136,7 +148,8 @@ void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr
   std::string error;
   try {
     DriverOptions options = options_for(database, options_);
-    require_pairing(database, options);
+    const std::uint64_t copied =
+        older_tool_version_in(*connect_paired(database, options), options_.cluster);
     options.history = std::move(history);
     options.identity = database.identity;
     options.lineage = first_identity_ + "/" + std::to_string(number);
@@ -146,6 +159,8 @@ void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr
           log(level, event, text);
         }));
     require_identity(database, pool->describe().identity);
+    if (copied > older_tool_version_ && !options_.read_only)
+      recover_older_tool_version(*connect_first(), options_.cluster, copied);
   } catch (const ResultError& failure) {
     error = "database '" + database.name + "': " + failure.status().text();
   } catch (const std::exception& failure) {

@@ -121,9 +121,7 @@ Status restore_failure(const Status& error, RestoreStage stage) {
 
 std::uint64_t read_older_tool_version(const StoreOptions& first, const std::string& cluster) {
   if (parse_store_url(first.url).driver != Driver::postgresql) return 0;
-  DriverOptions options = options_for({"first", first.url}, {});
-  options.cluster = cluster;
-  options.timeout = first.timeout;
+  DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
   return DirectLink(options).directory().older_tool_version;
 }
@@ -131,9 +129,7 @@ std::uint64_t read_older_tool_version(const StoreOptions& first, const std::stri
 void restore_settings(const StoreOptions& target, const std::string& cluster,
                       const Directory& saved) {
   if (saved.databases.empty() || parse_store_url(target.url).driver != Driver::postgresql) return;
-  DriverOptions options = options_for({"first", target.url}, {});
-  options.cluster = cluster;
-  options.timeout = target.timeout;
+  const DriverOptions options = options_for_first(target, cluster);
   const auto db = postgresql::Hosts(options).connect_to_newest().connection;
   const std::string identity = postgresql::prepare_database(*db, options, {});
   DirectoryRecord directory = load_directory(*db, cluster);

@@ -12,8 +12,9 @@ class Routing;
 // The first database, and those of its directory. Throws ResultError.
 std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& log);
 std::unique_ptr<DatabaseAdmin> make_admin(DriverOptions options);
-// Throws ResultError unless this first database may use all added ones.
-void require_pairings(const StoreOptions& first, const std::string& cluster);
+// Throws ResultError unless this first database may use all added ones. Gives the highest
+// `older_tool_version` in their copies of the directory.
+std::uint64_t check_added_databases(const StoreOptions& first, const std::string& cluster);
 // See detach_store. Throws ResultError.
 std::string detach(const DriverOptions& options, const std::map<std::string, std::string>& urls,
                    milliseconds lease_time);
