@@ -47,7 +47,7 @@ void require_unused(Connection& db, const Directory& directory, const Database& 
     if (other.identity == database.identity)
       refuse_command(database.url + " is already in the directory, as '" + other.name + "'");
   }
-  const Directory own = load_directory(db, cluster);
+  const DirectoryRecord own = load_directory(db, cluster);
   const bool foreign =
       own.version != 0 && own.databases[0].identity != directory.databases[0].identity;
   if (foreign || db.query("SELECT FROM shardbus.types WHERE cluster = $1", {cluster}).next())
@@ -126,7 +126,7 @@ class Admin final : public DatabaseAdmin {
   Directory directory() override {
     Fleet fleet(options_with(true));
     for (const auto& [type, move] : fleet.directory().moves) fleet.trace(type);
-    return fleet.directory();
+    return static_cast<const Directory&>(fleet.directory());
   }
 
   void add(const std::string& name, const std::string& url) override {

@@ -102,7 +102,7 @@ Pairing read_pairing(Connection& db, const std::string& added, const DriverOptio
     if (row.next()) return {row.i64(0), row.u64(1), row.u64(2), row.bytes(3), row.i64(4) != 0};
   }
   if (postgresql::schema_version(db) == 1) return {};
-  const Directory copy = load_directory(db, first.cluster);
+  const DirectoryRecord copy = load_directory(db, first.cluster);
   return {.url = copy.databases.empty() ? "" : copy.databases.front().url};
 }
 
@@ -155,7 +155,7 @@ std::uint64_t check_added_databases(const StoreOptions& first, const std::string
   DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
   const auto db = postgresql::Hosts(options).connect_to_newest().connection;
-  const Directory directory = load_directory(*db, cluster);
+  const DirectoryRecord directory = load_directory(*db, cluster);
   std::uint64_t copied = 0;
   for (std::size_t number = 1; number < directory.databases.size(); ++number) {
     const Database& database = directory.databases[number];
