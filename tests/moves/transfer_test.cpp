@@ -134,6 +134,7 @@ TEST_F(TransferTest, ABrokenLinkGoesOnFromTheLastAcknowledgedPart) {
   move(a_, b_);
   move(b_, a_);
   std::vector<std::string> frames;
+  frames.reserve(a_.wire.link.size());
   for (const auto& [node, frame] : a_.wire.link) frames.push_back(frame);
   const Envelopes sent(std::move(frames));
   wire::StatePart part;

@@ -101,6 +101,7 @@ Time Detector::next_deadline() const {
 
 std::vector<NodeKey> Detector::watched() const {
   std::vector<NodeKey> keys;
+  keys.reserve(peers_.size());
   for (const auto& [key, peer] : peers_) keys.push_back(key);
   return keys;
 }

@@ -81,6 +81,7 @@ class ZonePlan {
       }
     }
     std::vector<std::uint64_t> result;
+    result.reserve(zones_.size());
     for (std::size_t i = 0; i < zones_.size(); ++i) {
       result.push_back(full[i] ? 2 * zones_[i].capacity * sharers : left);
     }

@@ -99,6 +99,7 @@ void JoinDesk::forget_joiners() {
 
 std::vector<NodeInfo> JoinDesk::joiners() const {
   std::vector<NodeInfo> result;
+  result.reserve(joiner_order_.size());
   for (const NodeKey key : joiner_order_) result.push_back(joiners_.at(key).request.node);
   return result;
 }

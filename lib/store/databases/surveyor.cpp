@@ -62,7 +62,7 @@ class ServerSurveyor final : public Surveyor {
   }
 
   Census count() override {
-    Census census{fleet_->directory()};
+    Census census{static_cast<const Directory&>(fleet_->directory())};
     if (!is_worth_counting(census.directory)) return census;
     Rows types = fleet_->at(0).query("SELECT name FROM shardbus.types WHERE cluster = $1",
                                      {options_.cluster});
