@@ -229,10 +229,8 @@ Result<std::string> detach_store(
 }
 
 #ifndef SHARDBUS_WITH_POSTGRESQL
-std::uint64_t store::databases::check_added_databases(const StoreOptions& /*first*/,
-                                                      const std::string& /*cluster*/) {
-  return 0;
-}
+void store::databases::require_pairings(const StoreOptions& /*first*/,
+                                        const std::string& /*cluster*/) {}
 
 std::uint64_t store::databases::read_older_tool_version(const StoreOptions& /*first*/,
                                                         const std::string& /*cluster*/) {

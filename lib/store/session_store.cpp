@@ -150,10 +150,10 @@ void SessionStore::renew(milliseconds duration, std::vector<Fence> fences,
 }
 
 void SessionStore::raise_epoch_floor(std::string type, std::uint64_t at_least,
-                                     Done<std::uint64_t> done) {
+                                     Done<RaisedFloor> done) {
   submit(make_call(CallKind::repartition, kRequestRowBytes, std::move(done),
                    [name = std::move(type), at_least](Session& session) {
-                     return session.raise_epoch_floor(name, at_least);
+                     return RaisedFloor{session.raise_epoch_floor(name, at_least)};
                    }));
 }
 

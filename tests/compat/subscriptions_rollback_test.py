@@ -284,7 +284,8 @@ def test_a_move_by_the_older_tool_hides_no_loss(new_database, tool):
     assert expired_after_upgrade(url) == dict.fromkeys(reported, 1)
 
 
-def test_a_failover_that_forgets_such_a_move_hides_no_loss(new_database):
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+def test_a_failover_that_forgets_such_a_move_hides_no_loss(new_database, release):
     def sql(text):
         subprocess.run([postgres_program("psql"), "-Xq", "-vON_ERROR_STOP=1", "-c", text, url],
                        check=True)
@@ -298,10 +299,11 @@ def test_a_failover_that_forgets_such_a_move_hides_no_loss(new_database):
     order("new", url, "move", "counter", "--drop-source")
     begin_without_source(url)
     sql("CREATE TABLE replicated AS TABLE shardbus.directory")
-    order("old", url, "move", "counter", "--to", "third")
+    subprocess.run([released.shardbusctl(release), "store", "move", "counter", "--to", "third",
+                    "--store", url], check=True)
     sql("DELETE FROM shardbus.directory; INSERT INTO shardbus.directory TABLE replicated")
     write_with_old_node(url, 4, written)
-    assert expired_after_upgrade(url) == dict.fromkeys(written + untouched, 1)
+    assert expired_after_upgrade(url) == dict.fromkeys(written, 1)
 
 
 def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(new_database):

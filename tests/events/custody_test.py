@@ -11,8 +11,8 @@ import shardbus
 from archives import archive, await_kept, await_row, kept, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
+from postgres import Postgres
 from rooms import Brief, post
-from waiting import wait_until
 
 FIXTURE = pathlib.Path(__file__).with_name("fixtures") / "custody-1.sbb"
 SOURCES = 40
@@ -70,23 +70,20 @@ class Databases:
     def order(self, *words):
         ctl_json("store", *words, "--store", self.first)
 
-    def change_directory_as_older_tool(self, url=None, **changes):
-        url = url or self.first
+    def change_directory_as_older_tool(self, **changes):
         ((content,),) = self.postgres.sql("SELECT encode(content, 'hex') FROM shardbus.directory",
-                                          url)
+                                          self.first)
         directory = msgpack.unpackb(bytes.fromhex(content), strict_map_key=False) | changes
-        directory.pop("older_tool_version", None)
+        del directory["older_tool_version"]
         self.postgres.sql("UPDATE shardbus.directory SET version = version + 1, content = "
-                          f"decode('{msgpack.packb(directory).hex()}', 'hex')", url)
+                          f"decode('{msgpack.packb(directory).hex()}', 'hex')", self.first)
 
     def clone(self, url):
         self.postgres.sql(f"CREATE DATABASE {(name := url.rpartition('/')[2])}_2 TEMPLATE {name}")
         return url + "_2"
 
     def take(self, step, folder):
-        if step == "move":
-            self.order("move", "brief", "--to", "second")
-        elif step == "detach":
+        if step == "detach":
             self.first, second = self.clone(self.first), self.clone(self.second)
             self.order("detach", "--lease-time", "1s", "--database",
                        f"second={self.without_password(second)}")
@@ -137,59 +134,51 @@ def test_only_an_older_tool_after_the_start_ends_it(databases, tmp_path, step, o
     subscribe(databases.first)
     if older_tool == "after":
         databases.change_directory_as_older_tool()
-    databases.take("move", tmp_path)
+    databases.order("move", "brief", "--to", "second")
     databases.take(step, tmp_path)
     assert notices(databases.first) == (TRUSTED if older_tool == "before" else DOUBTED)
 
 
-@pytest.mark.parametrize("step", ["nothing", "move", "restore", "restore first", "detach"])
-def test_a_change_that_only_a_copy_of_the_directory_shows_ends_it(databases, tmp_path, step):
-    """A failover of the first database can lose all that the older tool has written there."""
+@pytest.mark.parametrize("failover", [False, True])
+@pytest.mark.parametrize("missed", [False, True])
+def test_a_failover_ends_it_only_if_a_database_has_missed_the_floor(databases, missed, failover):
+    """That failover may have lost the record of an older tool's move to such a database."""
+    if missed:
+        databases.postgres.sql("ALTER TABLE shardbus.history ADD CHECK (epoch_floor = 0)",
+                               databases.second)
     subscribe(databases.first)
-    databases.change_directory_as_older_tool(databases.second)
-    databases.take(step, tmp_path)
+    if failover:
+        databases.order("accept", "--yes")
+    assert notices(databases.first) == (DOUBTED if missed and failover else TRUSTED)
+
+
+def test_a_restart_counts_as_such_a_failover_because_timelines_may_be_hidden(monkeypatch):
+    with Postgres() as server:
+        monkeypatch.setenv("PGPASSWORD", server.password)
+        databases = Databases(server)
+        server.sql("ALTER TABLE shardbus.history ADD CHECK (epoch_floor = 0)", databases.second)
+        subscribe(databases.first)
+        server.stop()
+        server.start()
+        assert notices(databases.first) == DOUBTED
+
+
+def test_a_restore_does_not_hide_such_a_failover(databases, tmp_path):
+    databases.postgres.sql("ALTER TABLE shardbus.history ADD CHECK (epoch_floor = 0)",
+                           databases.second)
+    subscribe(databases.first)
+    databases.order("accept", "--yes")
+    databases.take("restore", tmp_path)
     assert notices(databases.first) == DOUBTED
 
 
-@pytest.mark.parametrize("step", ["nothing", "restore", "restore first", "detach"])
-def test_a_subscription_from_after_that_failover_keeps_it(databases, tmp_path, step):
-    databases.change_directory_as_older_tool(databases.second)
+def test_databases_without_the_source_get_the_floor_even_if_they_come_later(databases):
     subscribe(databases.first)
-    databases.take(step, tmp_path)
-    assert notices(databases.first) == TRUSTED
-
-
-@pytest.mark.parametrize("changes", [1, 2, 3])
-def test_the_older_tool_cannot_repeat_the_lost_version(databases, changes):
-    for _ in range(3):
-        databases.change_directory_as_older_tool(databases.second)
-    subscribe(databases.first)
-    for _ in range(changes):
-        databases.change_directory_as_older_tool()
-    assert notices(databases.first) == DOUBTED
-
-
-def test_a_newer_copy_does_not_hide_that_change_from_a_restore(databases, tmp_path):
     third = databases.postgres.new_database()
     databases.order("add", "third", databases.without_password(third))
-    subscribe(databases.first)
-    databases.order("backup", f"{tmp_path}/all.sbb")
-    databases.change_directory_as_older_tool(databases.second)
-    databases.postgres.sql("UPDATE shardbus.directory SET version = version + 5", third)
-    databases.postgres.drop_schema(databases.first)
-    databases.order("restore", f"{tmp_path}/all.sbb", "--database", "first")
-    databases.order("remove", "second", "--lost")
-    assert notices(databases.first) == DOUBTED
-
-
-def test_a_damaged_copy_of_the_directory_stops_no_node_or_tool(databases, tmp_path):
-    subscribe(databases.first)
-    databases.postgres.sql(r"UPDATE shardbus.directory SET content = '\xc1'", databases.second)
-    databases.order("backup", f"{tmp_path}/all.sbb")
-    with running(databases.first, Brief) as node:
-        wait_until(lambda: "database=second" in node.log(), "the node has opened it")
-    databases.take("move", tmp_path)
-    assert notices(databases.first) == TRUSTED
+    floors = [databases.postgres.sql("SELECT epoch_floor FROM shardbus.history", url)
+              for url in (databases.first, databases.second, third)]
+    assert floors == 3 * [[["1"]]]
 
 
 def test_a_detached_clone_keeps_it(postgres):

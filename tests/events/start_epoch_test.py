@@ -87,7 +87,8 @@ def test_all_databases_of_the_source_get_its_highest_epoch_and_moves_carry_that(
     assert [databases.floor(name) for name in databases.urls] == 3 * [int(highest)]
 
 
-def test_a_database_without_the_source_may_be_down(databases, monkeypatch, tmp_path):
+@pytest.mark.parametrize("fault", ["stop", "pause"])
+def test_databases_without_the_source_may_be_down(databases, monkeypatch, tmp_path, fault):
     with Postgres() as other:
         passwords = tmp_path / "passwords"
         passwords.write_text(f"*:{other.port}:*:*:{other.password}\n"
@@ -96,8 +97,9 @@ def test_a_database_without_the_source_may_be_down(databases, monkeypatch, tmp_p
         monkeypatch.delenv("PGPASSWORD")
         monkeypatch.setenv("PGPASSFILE", str(passwords))
         databases.serve(1)
-        databases.add("second", other.new_database().replace(f":{other.password}", ""))
-        other.stop()
+        for name in ("second", "third"):
+            databases.add(name, other.new_database().replace(f":{other.password}", ""))
+        getattr(other, fault)()
         shardbus.Worker(databases.node.address, [late()]).start(TIMEOUT).stop()
         assert databases.floor("first") > 0
 

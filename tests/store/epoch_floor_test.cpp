@@ -13,9 +13,9 @@ namespace shardbus::store::test {
 namespace {
 
 std::uint64_t raise_floor(const Caller& node, const std::string& type, std::uint64_t at_least = 0) {
-  Pending<std::uint64_t> pending;
+  Pending<RaisedFloor> pending;
   dynamic_cast<EpochFloor&>(*node.store).raise_epoch_floor(type, at_least, pending.done());
-  return pending.get();
+  return pending.get().epoch;
 }
 
 std::uint64_t custody_in(const std::string& url) {

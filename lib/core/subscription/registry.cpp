@@ -80,6 +80,11 @@ void write_by_database(wire::Writer& out, const std::map<std::uint64_t, std::uin
 
 }  // namespace
 
+std::uint64_t Custody::tied_to_server() const {
+  return fnv1a64(std::to_string(number) + " " + std::to_string(first.run) + " " +
+                 std::to_string(first.timeline));
+}
+
 std::string Subscription::receiver_of(const std::string& source_id) const {
   if (spec.buckets == 0) return spec.to.value_or(source_id);
   return std::to_string(shard_of(source_id, spec.buckets).value);

@@ -7,6 +7,16 @@
 
 namespace shardbus::subscription {
 
+// What the floor of epochs depends on; see EpochFloor.
+struct Custody {
+  // Stands for the number while the first database stays on that run and timeline. A timeline alone
+  // may be hidden, or may return after pg_upgrade.
+  [[nodiscard]] std::uint64_t tied_to_server() const;
+
+  std::uint64_t number = 0;
+  DatabaseServer first{};
+};
+
 struct Subscription {
   // The entity that gets the events of this one.
   [[nodiscard]] std::string receiver_of(const std::string& source_id) const;
@@ -16,8 +26,8 @@ struct Subscription {
   // Whether a lease with that epoch was granted after the start.
   [[nodiscard]] bool precedes(std::uint64_t granted) const { return start && *start < granted; }
   // Whether a lease from after the start may have a lower epoch all the same.
-  [[nodiscard]] bool has_lost_floor(std::uint64_t present_custody) const {
-    return start && custody && *custody != present_custody;
+  [[nodiscard]] bool has_lost_floor(const Custody& present) const {
+    return start && custody && *custody != present.number && *custody != present.tied_to_server();
   }
   void begin_sweep();
   void end_sweep();
@@ -48,7 +58,7 @@ struct Subscription {
   // sources apart whenever `has_origins` does not. `after=0` needs none, and a change of `after`
   // keeps it, because no new one could be taken beside a member before 0.4.0.
   std::optional<std::uint64_t> start{};
-  std::optional<std::uint64_t> custody{};  // just before that; see EpochFloor
+  std::optional<std::uint64_t> custody{};  // just before that; see Custody
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers

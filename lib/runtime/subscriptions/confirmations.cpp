@@ -184,9 +184,10 @@ void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& s
 
 // A release that does not know the subscription can only write under a later lease.
 void Confirmations::take_start(const AttemptPtr& attempt) {
-  attempt->custody = keeper_.custody();
-  auto raised = [this, attempt](const Result<std::uint64_t>& floor) {
-    floor ? confirm(attempt, *floor) : end_round(*attempt, floor.error());
+  auto raised = [this, attempt, custody = keeper_.custody()](const Result<RaisedFloor>& floor) {
+    if (!floor) return end_round(*attempt, floor.error());
+    attempt->custody = floor->is_everywhere ? custody.number : custody.tied_to_server();
+    confirm(attempt, floor->epoch);
   };
   dynamic_cast<EpochFloor&>(parts_.link.store())
       .raise_epoch_floor(attempt->key.second, 0,

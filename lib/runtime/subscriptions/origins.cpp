@@ -62,6 +62,8 @@ void Origins::ensure(Record& record, const Subscription& subscription) const {
     // A mark without an origin is from `after=0`, or from the time of a damaged registry.
     const auto* const marked = EntityPositions::find(record, subscription.receiver);
     revision = settled.value_or(marked == nullptr ? 0 : marked->mark.intact);
+    if (!subscription.precedes(record.epoch) && revision < record.stored.revision)
+      keeper_.report_lost_floor(subscription);
   }
   set(record, subscription, {.revision = revision, .after = after, .provisional = true});
 }

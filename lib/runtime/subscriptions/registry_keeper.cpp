@@ -202,7 +202,10 @@ void RegistryKeeper::presume_declared() {
 
 void RegistryKeeper::review_servers() {
   servers_ = parts_.servers();
-  for (const DatabaseServer& one : servers_) fence_.raise(one.database, one.timeline);
+  for (const DatabaseServer& one : servers_) {
+    fence_.raise(one.database, one.timeline);
+    if (one.number == 0 && one.run != 0) custody_.first = one;
+  }
   has_news_ = with_own_news(parts_.context.app_now(), 0) != registry_;
   if (!has_news_ && !registry_.all().empty()) stored_servers_ = servers_;
 }
@@ -252,7 +255,7 @@ void RegistryKeeper::read_custody(
   auto read = [this, loaded, done](const Result<std::uint64_t>& custody) {
     reads_custody_ = false;
     if (!custody) return done(custody.error());
-    custody_ = *custody;
+    custody_.number = *custody;
     done(loaded);
   };
   dynamic_cast<EpochFloor&>(parts_.link.store())
@@ -289,22 +292,18 @@ void RegistryKeeper::adopt(Registry registry) {
   unlisted_.on_read(registry_, registry);
   registry_ = std::move(registry);
   review_servers();
-  report_lost_floors();
   const bool is_used =
       !declared_.empty() || !std::ranges::all_of(registry_.all(), &Subscription::removed);
   next_poll_ = is_used ? parts_.context.now + kRegistryPoll : kNever;
 }
 
-void RegistryKeeper::report_lost_floors() {
-  for (const Subscription& one : registry_.all()) {
-    if (one.removed || one.has_origins || !one.has_lost_floor(custody_)) continue;
-    if (!reported_floors_.insert(one.number).second) continue;
-    parts_.context.listener->log(
-        LogLevel::warn, "subscription.start_unknown",
-        one.label() + " error=a release before 0.4.0 may have restored or changed the databases " +
-            "since its start, so sources that it has not reached report all trimmed events as " +
-            "expired");
-  }
+void RegistryKeeper::report_lost_floor(const Subscription& one) const {
+  if (!reported_floors_.insert(one.number).second) return;
+  parts_.context.listener->log(
+      LogLevel::warn, "subscription.start_unknown",
+      one.label() + " error=a release before 0.4.0 may have restored or changed the databases " +
+          "since its start, so sources that it has not reached report all trimmed events as " +
+          "expired");
 }
 
 void RegistryKeeper::write() {

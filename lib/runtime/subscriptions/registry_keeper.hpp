@@ -48,8 +48,10 @@ class RegistryKeeper {
   [[nodiscard]] bool trusts_origins(const Subscription& one) const {
     return one.has_origins && !registry_.has_diverged(servers_);
   }
-  // See EpochFloor. It is as of the last read that found a subscription.
-  [[nodiscard]] std::uint64_t custody() const { return custody_; }
+  // Its number is as of the last read that found a subscription.
+  [[nodiscard]] const Custody& custody() const { return custody_; }
+  // Logs once for each subscription that a source may report earlier events as expired.
+  void report_lost_floor(const Subscription& one) const;
   // Whether the stored one cannot be read until an operator repairs it.
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
   // Whether this node has something to store in the registry, which may call for a sweep.
@@ -112,7 +114,6 @@ class RegistryKeeper {
                     const std::function<void(const runtime::DocumentStore::Loaded&)>& done);
   void on_read(const runtime::DocumentStore::Loaded& loaded);
   void adopt(Registry registry);
-  void report_lost_floors();
   void write();
   void end_changes(const Status& outcome);
 
@@ -121,9 +122,10 @@ class RegistryKeeper {
   runtime::DocumentStore store_;
   Registry registry_;
   Unlisted unlisted_;
-  std::uint64_t revision_ = 0, changes_ = 0, custody_ = 0;
+  std::uint64_t revision_ = 0, changes_ = 0;
+  Custody custody_;
   bool reads_custody_ = false;
-  std::set<std::uint32_t> reported_floors_;  // by the numbers of their subscriptions
+  mutable std::set<std::uint32_t> reported_floors_;  // by the numbers of their subscriptions
   std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read
   std::map<Key, Declared> declared_;
   std::vector<DatabaseServer> servers_;

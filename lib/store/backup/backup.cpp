@@ -92,14 +92,8 @@ Result<BackupInfo> back_up_to(const Target& target, const StoreOptions& options,
                               const std::string& cluster, const BackupProgress& progress) {
   try {
     BlockWriter file(target, progress);
-    const std::uint64_t copied = locate_databases(options, cluster).urls.size() > 1
-                                     ? databases::check_added_databases(options, cluster)
-                                     : 0;
-    const auto locate = [&] {
-      Whereabouts found = locate_databases(options, cluster);
-      found.older_tool_version = std::max(found.older_tool_version, copied);
-      return found;
-    };
+    const auto locate = [&] { return locate_databases(options, cluster); };
+    if (locate().urls.size() > 1) databases::require_pairings(options, cluster);
     return write_backup(options, cluster, locate, file);
   } catch (const ResultError& error) {
     if (error.status().code() != Errc::unknown_outcome) return error.status();

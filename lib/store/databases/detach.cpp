@@ -135,7 +135,6 @@ std::string detach(const DriverOptions& options, const std::map<std::string, std
                            .first->second;
     require_copies(first, copy, std::exchange(database, entry_for_copy(first, copy, database)));
     require_no_nodes(copy, lease_time);
-    directory.note_older_tool(older_tool_version_in(copy.db(), options.cluster));
   }
   require_no_nodes(first, lease_time);
   for (auto& [identity, copy] : copies) adopt_copy(copy, identity, directory);

@@ -3,7 +3,6 @@
 #include "shardbus/codec.hpp"
 #include "store/custody.hpp"
 #include "store/databases/settings.hpp"
-#include "store/postgresql/schema.hpp"
 #include "store/url.hpp"
 
 namespace shardbus::store::databases {
@@ -12,8 +11,6 @@ namespace {
 // Format 2 may list removed databases. Format 3 may have tags and pool sizes, which an older tool
 // would ignore and erase. Each is written only then, so that older releases can read the others.
 constexpr std::uint32_t kDirectoryFormat = 3;
-constexpr const char* kChangedMeanwhile =
-    "another command changed the directory of databases; try again";
 
 struct DirectoryHeader {
   std::uint32_t format = 0;
@@ -110,38 +107,13 @@ DirectoryRecord load_directory(Connection& db, const std::string& cluster, std::
   return row.next() ? decode_directory(row.u64(0), row.view(1)) : DirectoryRecord();
 }
 
-std::uint64_t older_tool_version_in(Connection& added, const std::string& cluster) {
-  if (postgresql::schema_version(added) == 1) return 0;
-  try {
-    return load_directory(added, cluster).older_tool_version;
-  } catch (const ResultError& error) {
-    const Errc code = error.status().code();
-    if (code != Errc::store_corrupt && code != Errc::version_mismatch) throw;
-    return 0;  // An older tool would have replaced such a copy.
-  }
-}
-
-DirectoryRecord recover_older_tool_version(Connection& first, const std::string& cluster,
-                                           std::uint64_t copied) {
-  DirectoryRecord directory = load_directory(first, cluster);
-  if (directory.version == 0 || copied <= directory.older_tool_version) return directory;
-  const std::uint64_t loaded = directory.version++;
-  directory.note_older_tool(copied);
-  first.query(
-      "UPDATE shardbus.directory SET version = $2, content = $3 "
-      "WHERE cluster = $1 AND version = $4",
-      {cluster, directory.version, encode_directory(directory), loaded});
-  directory = load_directory(first, cluster);  // Another node may have done the same.
-  if (directory.older_tool_version < copied) fail(Errc::config_mismatch, kChangedMeanwhile);
-  return directory;
-}
-
 void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory) {
   Rows stored = db.query(
       "INSERT INTO shardbus.directory AS d VALUES ($1, $2, $3) ON CONFLICT (cluster) DO UPDATE "
       "SET version = $2, content = $3 WHERE d.version = $2 - 1 RETURNING version",
       {cluster, directory.version + 1, encode_directory(directory)});
-  if (!stored.next()) fail(Errc::config_mismatch, kChangedMeanwhile);
+  if (!stored.next())
+    fail(Errc::config_mismatch, "another command changed the directory of databases; try again");
   ++directory.version;
 }
 

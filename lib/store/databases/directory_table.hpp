@@ -1,8 +1,6 @@
 // The stored form of the directory. Errors are thrown as ResultError.
 #pragma once
 
-#include <algorithm>
-
 #include "shardbus/databases.hpp"
 #include "store/postgresql/connection.hpp"
 
@@ -15,13 +13,6 @@ inline constexpr std::size_t kDatabasesMax = 64;
 
 // The public type keeps its layout for programs that were linked with a release.
 struct DirectoryRecord : Directory {
-  // Takes that number from a copy. The version passes it, so that no older tool stores it again.
-  void note_older_tool(std::uint64_t copied) {
-    if (copied <= older_tool_version) return;
-    older_tool_version = copied;
-    version = std::max(version, copied + 1);
-  }
-
   // The last version that a release before 0.4.0 has stored, or 0; see store/custody.hpp.
   std::uint64_t older_tool_version = 0;
   bool operator==(const DirectoryRecord&) const = default;
@@ -29,12 +20,6 @@ struct DirectoryRecord : Directory {
 
 // Version 0 and no databases unless the stored one is newer than `known`.
 DirectoryRecord load_directory(Connection& db, const std::string& cluster, std::uint64_t known = 0);
-// Gives `older_tool_version` of an added database's copy, or 0 if that is missing or unreadable.
-std::uint64_t older_tool_version_in(Connection& added, const std::string& cluster);
-// A copy is ahead of the directory if a failover has lost an older tool's writes to the first
-// database. This stores the copy's number in the directory then, and gives the stored directory.
-DirectoryRecord recover_older_tool_version(Connection& first, const std::string& cluster,
-                                           std::uint64_t copied);
 // Stores it as the next version. Fails if another has been stored since it was loaded.
 void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory);
 // The other databases keep a copy, so that none is mistaken for the first, and so that the first

@@ -62,17 +62,7 @@ Connection& Fleet::at(std::uint32_t number) {
   require_identity(database, link->identity);
   PairingCheck(at(0), *link->db, database, options_).require();
   lock_out_others(*link);
-  if (!options_.read_only) catch_up_with(*link->db);
   return *(links_[number] = std::move(link))->db;
-}
-
-// The tool may be about to overwrite that copy. Its own changes of the directory stay unsaved.
-void Fleet::catch_up_with(Connection& added) {
-  const std::uint64_t copied = older_tool_version_in(added, cluster());
-  if (copied <= directory_.older_tool_version) return;
-  const DirectoryRecord stored = recover_older_tool_version(at(0), cluster(), copied);
-  directory_.version = stored.version;
-  directory_.older_tool_version = stored.older_tool_version;
 }
 
 Connection& Fleet::examine(Database& database) {

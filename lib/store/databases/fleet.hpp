@@ -34,7 +34,6 @@ class Fleet {
 
   std::unique_ptr<Link> connect(DriverOptions options);
   void lock_out_others(Link& link);
-  void catch_up_with(Connection& added);
 
   DriverOptions options_;
   DirectoryRecord directory_;

@@ -151,12 +151,11 @@ void require_first_lost(Connection& added, const Database& database, const std::
                                   " answers and is not empty; to give up its data, drop it first");
 }
 
-std::uint64_t check_added_databases(const StoreOptions& first, const std::string& cluster) {
+void require_pairings(const StoreOptions& first, const std::string& cluster) {
   DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
   const auto db = postgresql::Hosts(options).connect_to_newest().connection;
   const DirectoryRecord directory = load_directory(*db, cluster);
-  std::uint64_t copied = 0;
   for (std::size_t number = 1; number < directory.databases.size(); ++number) {
     const Database& database = directory.databases[number];
     if (database.removed()) continue;
@@ -164,9 +163,7 @@ std::uint64_t check_added_databases(const StoreOptions& first, const std::string
     const auto added = postgresql::Hosts(own).connect_to_newest().connection;
     if (postgresql::schema_version(*added) > 1)
       PairingCheck(*db, *added, database, options).require();
-    copied = std::max(copied, older_tool_version_in(*added, cluster));
   }
-  return copied;
 }
 
 PairingCheck::PairingCheck(Connection& first, Connection& added, const Database& database,

@@ -67,9 +67,7 @@ Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
       log_(std::move(log)),
       slots_{{std::static_pointer_cast<SessionStore>(std::move(first))}} {}
 
-void Pools::connect(const DirectoryRecord& directory) {
-  const std::vector<Database>& databases = directory.databases;
-  older_tool_version_ = directory.older_tool_version;
+void Pools::connect(const std::vector<Database>& databases) {
   const std::lock_guard lock(mutex_);
   if (closed_) return;
   slots_.resize(std::max(slots_.size(), databases.size()));
@@ -95,21 +93,18 @@ void Pools::connect(const DirectoryRecord& directory) {
   }
 }
 
-std::unique_ptr<Connection> Pools::connect_first() {
-  auto db = postgresql::Hosts(options_).connect_to_newest().connection;
-  first_run_ = postgresql::identify(*db, options_).run;
-  return db;
-}
-
 // The first database may be down by the time that this one comes up, so its run is remembered.
-std::unique_ptr<Connection> Pools::connect_paired(const Database& database,
-                                                  const DriverOptions& options) {
+void Pools::require_pairing(const Database& database, const DriverOptions& options) {
+  const auto connect_first = [this] {
+    auto db = postgresql::Hosts(options_).connect_to_newest().connection;
+    first_run_ = postgresql::identify(*db, options_).run;
+    return db;
+  };
   if (first_run_ == 0) connect_first();
-  auto added = postgresql::Hosts(options).connect_to_newest().connection;
-  if (read_pairing(*added, database.identity, options_).run != first_run_ &&
-      postgresql::schema_version(*added) > 1)
+  const auto added = postgresql::Hosts(options).connect_to_newest().connection;
+  if (read_pairing(*added, database.identity, options_).run == first_run_) return;
+  if (postgresql::schema_version(*added) > 1)
     PairingCheck(*connect_first(), *added, database, options_).require();
-  return added;
 }
 
 void Pools::advance_pairings() {
@@ -148,8 +143,7 @@ void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr
   std::string error;
   try {
     DriverOptions options = options_for(database, options_);
-    const std::uint64_t copied =
-        older_tool_version_in(*connect_paired(database, options), options_.cluster);
+    require_pairing(database, options);
     options.history = std::move(history);
     options.identity = database.identity;
     options.lineage = first_identity_ + "/" + std::to_string(number);
@@ -159,8 +153,6 @@ void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr
           log(level, event, text);
         }));
     require_identity(database, pool->describe().identity);
-    if (copied > older_tool_version_ && !options_.read_only)
-      recover_older_tool_version(*connect_first(), options_.cluster, copied);
   } catch (const ResultError& failure) {
     error = "database '" + database.name + "': " + failure.status().text();
   } catch (const std::exception& failure) {

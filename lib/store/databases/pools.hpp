@@ -18,7 +18,7 @@ class Pools : public std::enable_shared_from_this<Pools> {
 
   // Starts opening those that are not open at their URL, and closing those that were removed
   // or that a restore has replaced. Gives the open ones their pool size.
-  void connect(const DirectoryRecord& directory);
+  void connect(const std::vector<Database>& databases);
   // Shows the open ones that their first database is still this one; see pairing.hpp.
   void advance_pairings();
   // Until each of those attempts has ended, or the limit.
@@ -68,9 +68,7 @@ class Pools : public std::enable_shared_from_this<Pools> {
   };
 
   void open(std::uint32_t number, const Database& database, std::shared_ptr<History> history);
-  std::unique_ptr<Connection> connect_first();
-  std::unique_ptr<Connection> connect_paired(const Database& database,
-                                             const DriverOptions& options);
+  void require_pairing(const Database& database, const DriverOptions& options);
   void advance_pairing_of(std::uint32_t number, const std::string& identity);
   void retire(std::uint32_t number);
   void end_retired(std::shared_ptr<SessionStore> pool);
@@ -79,7 +77,6 @@ class Pools : public std::enable_shared_from_this<Pools> {
   const DriverOptions options_;
   const std::string first_identity_;
   std::atomic<std::uint64_t> first_run_{0};
-  std::atomic<std::uint64_t> older_tool_version_{0};  // of the last directory
   std::mutex log_mutex_;
   LogSink log_;  // empty once closed, as its node may be gone
   mutable std::mutex mutex_;

@@ -1,6 +1,7 @@
 // The entry points of this folder.
 #pragma once
 
+#include "base/model/epoch_floor.hpp"
 #include "base/model/view_index.hpp"
 #include "shardbus/databases.hpp"
 #include "store/drivers.hpp"
@@ -12,9 +13,8 @@ class Routing;
 // The first database, and those of its directory. Throws ResultError.
 std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& log);
 std::unique_ptr<DatabaseAdmin> make_admin(DriverOptions options);
-// Throws ResultError unless this first database may use all added ones. Gives the highest
-// `older_tool_version` in their copies of the directory.
-std::uint64_t check_added_databases(const StoreOptions& first, const std::string& cluster);
+// Throws ResultError unless this first database may use all added ones.
+void require_pairings(const StoreOptions& first, const std::string& cluster);
 // See detach_store. Throws ResultError.
 std::string detach(const DriverOptions& options, const std::map<std::string, std::string>& urls,
                    milliseconds lease_time);
@@ -33,7 +33,7 @@ void scan_all(std::shared_ptr<Routing> routing, Scan range, Store::Done<ScanPage
 void read_index_in_all(std::shared_ptr<Routing> routing, IndexRead read,
                        Store::Done<IndexEntries> done);
 // See EpochFloor.
-void raise_floor_in_homes(std::shared_ptr<Routing> routing, std::string type,
-                          std::uint64_t at_least, Store::Done<std::uint64_t> done);
+void raise_floor_in_all(std::shared_ptr<Routing> routing, std::string type, std::uint64_t at_least,
+                        Store::Done<RaisedFloor> done);
 
 }  // namespace shardbus::store::databases

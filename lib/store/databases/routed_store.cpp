@@ -294,8 +294,8 @@ class RoutedStore final : public Store,
   }
 
   void raise_epoch_floor(std::string type, std::uint64_t at_least,
-                         Done<std::uint64_t> done) override {
-    raise_floor_in_homes(routing_, std::move(type), at_least, std::move(done));
+                         Done<RaisedFloor> done) override {
+    raise_floor_in_all(routing_, std::move(type), at_least, std::move(done));
   }
 
   // The directory is read last, so that a later raise knows the moves that this number covers.

@@ -71,7 +71,7 @@ void Routing::adopt(DirectoryRecord directory) {
   for (const auto& [type, homes] : directory_.types) {
     for (const std::uint32_t database : homes) places_[type].push_back({database});
   }
-  pools_->connect(directory_);
+  pools_->connect(directory_.databases);
 }
 
 void Routing::check_first(const Description& first) const {
@@ -88,7 +88,7 @@ void Routing::maintain() {
   if (!refreshing_.exchange(true))
     refresh([self = shared_from_this()](const Result<bool>&) { self->refreshing_ = false; });
   std::unique_lock lock(mutex_);
-  pools_->connect(directory_);
+  pools_->connect(directory_.databases);
   std::set<std::uint32_t> involved;
   for (const auto& [type, move] : directory_.moves) involved.merge(targets_of(move));
   const std::vector<std::uint64_t> owners = owners_;

@@ -130,8 +130,7 @@ void Survivors::visit(const std::string& url, bool required) {
     fail(Errc::config_mismatch, url + " was added to another first database than the others; " +
                                     "name the right ones with --survivor");
   }
-  if (is_newer_copy(copy, newest_)) std::swap(newest_, copy);
-  newest_.older_tool_version = std::max(newest_.older_tool_version, copy.older_tool_version);
+  if (is_newer_copy(copy, newest_)) newest_ = std::move(copy);
   const std::string identity = link->identity();
   links_.try_emplace(identity, std::move(link));
 }
