@@ -263,6 +263,8 @@ shardbus_seeds(erased_unbegun --subscriptions --splits --rollbacks --seed 844982
 shardbus_seeds(split_unswept --subscriptions --splits --rollbacks --seed 419918616205 --seeds 1)
 # Here a dead node's link gives an ask back to a shard whose route has already left that node.
 shardbus_seeds(returned_ask --subscriptions --splits --rollbacks --seed 104342276406 --seeds 1)
+# Here the coordinator dies after admitting a joiner, of which the only other member has not heard.
+shardbus_seeds(unseen_admission --followers --splits --rollbacks --seed 615628528046 --seeds 1)
 
 # Each run draws other seeds, and prints them.
 function(shardbus_new_seeds name)

@@ -44,12 +44,19 @@ KeySet mistaken_minority(const Digest& digest, const MemberSet& mine, const KeyS
   KeySet theirs = keys_of((listed ? digest.set : mine).members);
   for (const NodeKey key : digest.dead) erase(theirs, key);
   if (contains(theirs, self) || !contains(theirs, digest.from.key)) return {};
-  const auto written_off = std::ranges::count_if(mine.members, [&](const Member& member) {
+  std::size_t known = 0, written_off = 0;
+  for (const Member& member : mine.members) {
     const NodeKey key = member.node.key;
+    // The sender may lack a joiner only because it never saw an admission that did not count.
+    const bool is_proposed = !mine.counted && member.state == MemberState::joining &&
+                             std::ranges::count(mine.previous, key) == 0;
+    if (is_proposed && !contains(theirs, key) && std::ranges::count(digest.dead, key) == 0)
+      continue;
+    ++known;
     const bool left = std::ranges::count(digest.set.left, key) > 0;
-    return contains(heard, key) && !contains(theirs, key) && !left;
-  });
-  return 2 * written_off > std::ssize(mine.members) ? theirs : KeySet{};
+    if (contains(heard, key) && !contains(theirs, key) && !left) ++written_off;
+  }
+  return 2 * written_off > known ? theirs : KeySet{};
 }
 
 bool is_rival_set(const MemberSet& theirs, const MemberSet& mine, NodeKey self) {
