@@ -22,6 +22,7 @@ bool outranks(const ClusterSide& one, const ClusterSide& other);
 
 // The sender's side, if `digest` writes off `self` and a majority of `mine` that is in `heard`
 // without a quorum of its own. Such a digest rests on false evidence. Otherwise empty.
+// A joiner whose admission has not counted is left out, unless the digest shows that it is known.
 KeySet mistaken_minority(const Digest& digest, const MemberSet& mine, const KeySet& heard,
                          NodeKey self);
 

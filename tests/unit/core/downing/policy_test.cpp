@@ -396,5 +396,28 @@ TEST(Sides, AJoinerGivesNoQuorumUntilItsAdmissionCanBeCommitted) {
   EXPECT_TRUE(side_of(set, {key_of(0), key_of(2)}).quorum);
 }
 
+// Member 0 has admitted 2 and died. Member 1 has then listed itself alone.
+TEST(Sides, AJoinerDoesNotWriteOffASurvivorThatNeverSawItsAdmission) {
+  MemberSet mine = set_of(0b111);
+  mine.counted = false;
+  mine.previous = {key_of(0), key_of(1)};
+  mine.members[2].state = MemberState::joining;
+  Digest digest;
+  digest.from.key = key_of(1);
+  digest.set = set_of(0b010);
+  digest.set.stamp.number = 1;
+  digest.set.evidence = true;
+  const auto minority = [&] {
+    return mistaken_minority(digest, mine, keys_of_mask(0b111), key_of(2));
+  };
+  EXPECT_EQ(minority(), KeySet());
+
+  digest.dead = {key_of(2)};
+  EXPECT_EQ(minority(), keys_of_mask(0b010)) << "the sender knows the joiner";
+  digest.dead.clear();
+  mine.counted = true;
+  EXPECT_EQ(minority(), keys_of_mask(0b010)) << "the admission has counted";
+}
+
 }  // namespace
 }  // namespace shardbus::downing::policy_test
