@@ -5,6 +5,7 @@
 #include <shardbus/node.hpp>
 #include <string_view>
 
+#include "common/duration.hpp"
 #include "common/nearest.hpp"
 #include "daemon/address_checks.hpp"
 #include "daemon/gateway.hpp"
@@ -161,10 +162,13 @@ void check_stores(Config& config) {
 void check_topic(Config& config) {
   if (config.options.builtin_topic || was_refused(config, "builtin_topic")) return;
   const TopicRetention& given = config.options.topic;
+  const auto refuse = [&config](const char* option, const std::string& value) {
+    report({{option, value + " needs builtin_topic"}}, config);
+  };
   if (given.events != TopicRetention().events)
-    report({{"topic_keep_events", "needs builtin_topic"}}, config);
+    refuse("topic_keep_events", std::to_string(given.events));
   if (given.age != TopicRetention().age)
-    report({{"topic_keep_age", "needs builtin_topic"}}, config);
+    refuse("topic_keep_age", shardbus_tools::format_duration(given.age));
 }
 
 void check_pull_and_pub(Config& config) {

@@ -30,8 +30,8 @@ def test_topics_and_ports_are_off_by_default(cluster):
 
 @pytest.mark.parametrize(("given", "named"), [
     ("--builtin-topic true", "needs a store"),
-    ("--topic-keep-events 5", "topic_keep_events: needs builtin_topic"),
-    ("--topic-keep-age 1h", "topic_keep_age: needs builtin_topic"),
+    ("--topic-keep-events 5", "topic_keep_events: 5 needs builtin_topic"),
+    ("--topic-keep-age 1h", "topic_keep_age: 3600s needs builtin_topic"),
     ("--pub-type topic", "needs pub_listen"),
     (f"--pub-listen {ANY} --store memory", "pub_type"),
     (f"--pub-listen {ANY} --pub-type topic", "set store"),
