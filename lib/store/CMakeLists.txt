@@ -55,7 +55,7 @@ if(SHARDBUS_POSTGRESQL_TARGET)
     SOURCES commit_one.cpp commit_request.cpp connection.cpp dialer.cpp driver.cpp row_array.cpp
             row_copy.cpp schema.cpp server_rows.cpp server_session.cpp cancel.cpp hosts.cpp
             journal.cpp map_replacement.cpp operation_log.cpp repair.cpp scrub.cpp
-            server_facts.cpp server_indexes.cpp
+            older_moves.cpp server_facts.cpp server_indexes.cpp
     VERSION_1 tables.sql common.sql leases.sql commit.sql commit_one.sql reads.sql remembered.sql
               cleanup.sql plans.sql
     VERSION_2 version_2.sql away.sql partitions.sql plans.sql

@@ -53,6 +53,11 @@ std::string receipt_for_archive(std::string_view receipt, const Holder& holder,
   return Receipt{custody_of(receipt, holder), hash_of(holder), time_ms}.encode();
 }
 
+bool is_for_archive(std::string_view receipt, std::int64_t time_ms) {
+  const std::optional<Receipt> read = Receipt::decode(receipt);
+  return read && read->archive_ms == time_ms;
+}
+
 std::string receipt_from_archive(std::string_view receipt, std::int64_t time_ms, const Holder& to) {
   const std::optional<Receipt> read = Receipt::decode(receipt);
   if (!read || read->archive_ms != time_ms) return std::string(receipt);

@@ -26,6 +26,7 @@ std::string hand_over(std::string_view receipt, const Holder& from, const Holder
 // The receipt for an archive that is taken at that time. It also stays valid for `holder`.
 std::string receipt_for_archive(std::string_view receipt, const Holder& holder,
                                 std::int64_t time_ms);
+bool is_for_archive(std::string_view receipt, std::int64_t time_ms);
 // The receipt for the target of a restore. It is the same unless it was made for that archive,
 // because an older tool copies whichever receipt it finds.
 std::string receipt_from_archive(std::string_view receipt, std::int64_t time_ms, const Holder& to);

@@ -26,8 +26,9 @@ struct DriverOptions {
   bool read_only = false;
   // For an added database, whose history outlasts a change of its URL and a restore.
   std::shared_ptr<History> history{};
-  std::string identity{};  // a server with another one is kept out of that history
-  std::string lineage{};   // replaces the identity in Timeline::database
+  // Only an added database has one. A server with another one is kept out of that history.
+  std::string identity{};
+  std::string lineage{};  // replaces the identity in Timeline::database
   BreakerOptions breaker{};
   // For a tool's connections inside a node. The descriptor becomes readable with the request.
   std::stop_token stop{};

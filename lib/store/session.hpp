@@ -39,6 +39,8 @@ class Session {
   virtual std::uint64_t raise_epoch_floor(const std::string& name, std::uint64_t at_least) = 0;
   // It is constant in memory, which no tool can copy. With PostgreSQL, RoutedStore answers.
   virtual std::uint64_t custody() { return 0; }
+  // Only PostgreSQL has moves.
+  virtual std::uint64_t digest_older_moves(const std::string& /*name*/) { return 0; }
   virtual std::vector<Outcome> commit(const Commit& commit) = 0;
   // Right after `commit`; see JournalReader::commit_with_time.
   virtual std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes,

@@ -2,6 +2,8 @@
 
 import contextlib
 import dataclasses
+import os
+import re
 import subprocess
 
 import msgpack
@@ -246,7 +248,8 @@ def test_a_rollback_before_the_first_sweep_is_noticed_whatever_the_epochs(new_da
 
 
 def order(tool, url, *words):
-    program = released.shardbusctl("0.3.0") if tool == "old" else BIN / "shardbusctl"
+    release = "0.3.0" if tool == "old" else tool
+    program = BIN / "shardbusctl" if tool == "new" else released.shardbusctl(release)
     subprocess.run([program, "store", *words, "--store", url], check=True)
 
 
@@ -284,26 +287,109 @@ def test_a_move_by_the_older_tool_hides_no_loss(new_database, tool):
     assert expired_after_upgrade(url) == dict.fromkeys(reported, 1)
 
 
-@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
-def test_a_failover_that_forgets_such_a_move_hides_no_loss(new_database, release):
-    def sql(text):
-        subprocess.run([postgres_program("psql"), "-Xq", "-vON_ERROR_STOP=1", "-c", text, url],
-                       check=True)
+def sql(url, text):
+    subprocess.run([postgres_program("psql"), "-Xq", "-vON_ERROR_STOP=1", "-c", text, url],
+                   check=True)
 
-    untouched, written = ([f"{kind} {n}" for n in range(8)] for kind in "uw")
+
+UNTOUCHED, WRITTEN = ([f"{kind} {n}" for n in range(8)] for kind in "uw")
+
+
+def begin_in_second_database(new_database):
     url = new_database()
-    write_with_uneven_epochs(url, untouched + written)
+    write_with_uneven_epochs(url, UNTOUCHED + WRITTEN)
     order("new", url, "add", "second", new_database())
-    order("new", url, "add", "third", new_database())
     order("new", url, "move", "counter", "--to", "second")
     order("new", url, "move", "counter", "--drop-source")
     begin_without_source(url)
-    sql("CREATE TABLE replicated AS TABLE shardbus.directory")
-    subprocess.run([released.shardbusctl(release), "store", "move", "counter", "--to", "third",
-                    "--store", url], check=True)
-    sql("DELETE FROM shardbus.directory; INSERT INTO shardbus.directory TABLE replicated")
-    write_with_old_node(url, 4, written)
-    assert expired_after_upgrade(url) == dict.fromkeys(written, 1)
+    return url
+
+
+@contextlib.contextmanager
+def forgotten_by_first_database(url):
+    sql(url, "CREATE TABLE replicated AS TABLE shardbus.directory")
+    yield
+    sql(url, "DELETE FROM shardbus.directory; INSERT INTO shardbus.directory TABLE replicated")
+    order("new", url, "accept", "--yes")
+
+
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+def test_a_failover_that_forgets_such_a_move_hides_no_loss(new_database, release):
+    url = begin_in_second_database(new_database)
+    order("new", url, "add", "third", new_database())
+    with forgotten_by_first_database(url):
+        order(release, url, "move", "counter", "--to", "third")
+    write_with_old_node(url, 4, WRITTEN)
+    assert expired_after_upgrade(url) == dict.fromkeys(WRITTEN + UNTOUCHED, 1)
+
+
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("then", ["nothing", "restore", "removal"])
+def test_a_failover_that_forgets_a_whole_database_hides_no_loss(new_database, tmp_path, release,
+                                                                then):
+    url = begin_in_second_database(new_database)
+    with forgotten_by_first_database(url):
+        order(release, url, "add", "third", new_database())
+        order(release, url, "move", "counter", "--to", "third")
+        write_with_old_node(url, 4, WRITTEN)
+        order(release, url, "move", "counter", "--rollback")
+    if then == "restore":
+        order("new", url, "backup", tmp_path / "all.sbb")
+        order("new", url := new_database(), "restore", tmp_path / "all.sbb")
+    elif then == "removal":
+        order("new", url, "move", "counter", "--to", "first")
+        order("new", url, "move", "counter", "--drop-source")
+        order("new", url, "remove", "second")
+    assert expired_after_upgrade(url) == dict.fromkeys(WRITTEN + UNTOUCHED, 1)
+
+
+@pytest.mark.parametrize("tool", ["new", "old"])
+def test_a_forgotten_move_of_shards_that_were_never_leased_hides_no_loss(new_database, tool):
+    url = new_database()
+    with Mixed("--store", url, "--builtin-types=false") as cluster:
+        for _ in range(4):
+            with running(cluster, "new", [counter_with(4)]) as node:
+                add(node, "a")
+    leased = shardbus.shard_of(b"a", 4)
+    for table in ("leases", "epochs"):  # as if the node had stopped before it took the others
+        sql(url, f"DELETE FROM shardbus.{table} WHERE shard <> {leased} AND type IN "
+                 "(SELECT type FROM shardbus.types WHERE name = 'counter')")
+    for name in ("second", "third"):
+        order("new", url, "add", name, new_database())
+    order(tool, url, "move", "counter", "--to", "second")
+    order(tool, url, "move", "counter", "--drop-source")
+    begin_without_source(url)
+    with forgotten_by_first_database(url):
+        others = ",".join(str(one) for one in range(4) if one != leased)
+        order("old", url, "move", "counter", "--to", "third", "--shards", others)
+    write_with_old_node(url, 4, WRITTEN)
+    # Whether `a` is doubted too depends on which database the node has asked by then.
+    assert expired_after_upgrade(url).keys() - {"a"} == set(WRITTEN)
+
+
+def test_a_node_that_cannot_reach_the_first_database_hides_no_loss(new_database):
+    url = begin_in_second_database(new_database)
+    sql(url, f"CREATE ROLE remote SUPERUSER LOGIN PASSWORD '{os.environ['PGPASSWORD']}'")
+    with Mixed("--builtin-types=false") as cluster:
+        new = cluster.add("new", "--store", re.sub("//[^@]*@", "//remote@", url))
+        new.ctl_json("subscriptions", "pause", "recent", "counter")
+        sql(url, "ALTER ROLE remote NOLOGIN; SELECT pg_terminate_backend(pid) "
+                 "FROM pg_stat_activity WHERE usename = 'remote'")
+        order("old", url, "add", "third", new_database())
+        order("old", url, "move", "counter", "--to", "third")
+        old = cluster.add("old", "--store", url)
+        cluster.wait_settled()
+        with shardbus.Worker(old.address, [counter_with(4)]):
+            add(old, 2 * WRITTEN)
+        order("old", url, "move", "counter", "--rollback")
+        assert old.stop() == 0
+        cluster.worker(new, [counter_with(4)])
+        add(new, WRITTEN)
+        sql(url, "ALTER ROLE remote LOGIN")
+        wait_until(lambda: new.ctl("subscriptions").returncode == 0, "all databases answer")
+        new.ctl_json("subscriptions", "resume", "recent", "counter")
+        cluster.worker(new, [subscriber("now")])
+        assert expired(new) == dict.fromkeys(WRITTEN + UNTOUCHED, 1)
 
 
 def test_new_receivers_that_come_during_an_upgrade_are_owed_no_trimmed_events(new_database):

@@ -78,6 +78,15 @@ class Databases:
         self.postgres.sql("UPDATE shardbus.directory SET version = version + 1, content = "
                           f"decode('{msgpack.packb(directory).hex()}', 'hex')", self.first)
 
+    def cut_over_as_older_tool(self):
+        """What a move away from `second` and back leaves there."""
+        self.postgres.sql("UPDATE shardbus.carried SET last_epoch = last_epoch + 2 WHERE type > 0",
+                          self.second)
+
+    def allow_second(self, allowed):
+        name = self.second.rpartition("/")[2]
+        self.postgres.sql(f"ALTER DATABASE {name} ALLOW_CONNECTIONS {allowed}")
+
     def clone(self, url):
         self.postgres.sql(f"CREATE DATABASE {(name := url.rpartition('/')[2])}_2 TEMPLATE {name}")
         return url + "_2"
@@ -91,10 +100,15 @@ class Databases:
             self.order("backup", f"{folder}/all.sbb")
             self.first = self.postgres.new_database()
             self.order("restore", f"{folder}/all.sbb")
-        elif step == "restore first":
+        elif step in {"restore first", "restore second"}:
+            name = step.split()[1]
             self.order("backup", f"{folder}/all.sbb")
-            self.postgres.drop_schema(self.first)
-            self.order("restore", f"{folder}/all.sbb", "--database", "first")
+            self.postgres.drop_schema(getattr(self, name))
+            self.order("restore", f"{folder}/all.sbb", "--database", name)
+        elif step == "remove second":
+            self.order("move", "brief", "--rollback")
+            self.order("move", "brief", "--drop-source")
+            self.order("remove", "second")
 
 
 @pytest.fixture(name="databases")
@@ -139,46 +153,192 @@ def test_only_an_older_tool_after_the_start_ends_it(databases, tmp_path, step, o
     assert notices(databases.first) == (TRUSTED if older_tool == "before" else DOUBTED)
 
 
-@pytest.mark.parametrize("failover", [False, True])
-@pytest.mark.parametrize("missed", [False, True])
-def test_a_failover_ends_it_only_if_a_database_has_missed_the_floor(databases, missed, failover):
-    """That failover may have lost the record of an older tool's move to such a database."""
-    if missed:
-        databases.postgres.sql("ALTER TABLE shardbus.history ADD CHECK (epoch_floor = 0)",
-                               databases.second)
+@pytest.mark.parametrize("step", ["nothing", "restore", "restore first", "restore second",
+                                  "remove second", "detach"])
+@pytest.mark.parametrize("forgotten", [False, True])
+def test_a_failover_ends_it_only_if_it_hides_an_older_move(databases, tmp_path, step, forgotten):
+    databases.order("move", "brief", "--to", "second")
     subscribe(databases.first)
-    if failover:
-        databases.order("accept", "--yes")
-    assert notices(databases.first) == (DOUBTED if missed and failover else TRUSTED)
+    if forgotten:
+        databases.cut_over_as_older_tool()
+    databases.order("accept", "--yes")
+    databases.take(step, tmp_path)
+    assert notices(databases.first) == (DOUBTED if forgotten else TRUSTED)
 
 
-def test_a_restart_counts_as_such_a_failover_because_timelines_may_be_hidden(monkeypatch):
+@pytest.mark.parametrize("step", ["nothing", "detach", "restore"])
+def test_an_older_move_before_the_start_ends_it_only_in_an_archive(databases, tmp_path, step):
+    """The step `restore` wrote the fixture older-moves-1.sbb."""
+    databases.order("move", "brief", "--to", "second")
+    databases.cut_over_as_older_tool()
+    subscribe(databases.first)
+    databases.order("accept", "--yes")
+    databases.take(step, tmp_path)
+    assert notices(databases.first) == (DOUBTED if step == "restore" else TRUSTED)
+
+
+def test_a_list_with_digests_of_older_moves_opens(tmp_path):
+    url = f"sqlite:{tmp_path}/restored"
+    ctl_json("store", "restore", str(FIXTURE.with_stem("older-moves-1")), "--store", url)
+    assert notices(url) == DOUBTED
+
+
+@pytest.mark.parametrize("forgotten", [False, True])
+def test_a_restart_of_the_server_changes_nothing(monkeypatch, forgotten):
     with Postgres() as server:
         monkeypatch.setenv("PGPASSWORD", server.password)
         databases = Databases(server)
-        server.sql("ALTER TABLE shardbus.history ADD CHECK (epoch_floor = 0)", databases.second)
+        databases.order("move", "brief", "--to", "second")
         subscribe(databases.first)
+        if forgotten:
+            databases.cut_over_as_older_tool()
         server.stop()
         server.start()
-        assert notices(databases.first) == DOUBTED
+        assert notices(databases.first) == (DOUBTED if forgotten else TRUSTED)
 
 
-def test_a_restore_does_not_hide_such_a_failover(databases, tmp_path):
-    databases.postgres.sql("ALTER TABLE shardbus.history ADD CHECK (epoch_floor = 0)",
-                           databases.second)
-    subscribe(databases.first)
+def test_a_database_without_the_source_may_be_down_around_a_failover(databases):
+    databases.allow_second(False)
+    with running(databases.first, Late):
+        pass  # The node welcomes that worker only once the start is stored.
+    databases.allow_second(True)
     databases.order("accept", "--yes")
+    databases.allow_second(False)
+    with running(databases.first, Brief) as node:
+        for name in range(SOURCES):
+            post(node.client.entity("brief", str(name)), 3)
+    databases.allow_second(True)
+    with running(databases.first, Brief, Late) as node:
+        operate(node, "wait", "late", "brief")
+        assert kept(node, "late", "all") == SOURCES * ["3"]
+
+
+def test_a_running_node_notices_an_older_move_that_the_directory_never_shows(databases):
+    databases.order("move", "brief", "--to", "second")
+    with running(databases.first, Late) as node:
+        await_row(node, "late", state="no_source")
+        databases.cut_over_as_older_tool()
+        with shardbus.Worker(node.address, [Brief]):
+            await_kept(node, "late", "all", DOUBTED)
+
+
+def test_a_source_waits_while_its_traces_cannot_be_read(databases):
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    databases.cut_over_as_older_tool()
+    sql = databases.postgres.sql
+    sql("ALTER TABLE shardbus.carried RENAME last_epoch TO hidden", databases.second)
+    with running(databases.first, Brief, Late) as node:
+        with pytest.raises(shardbus.StoreUnavailable):
+            post(node.client.entity("brief", "0"), 3)
+        sql("ALTER TABLE shardbus.carried RENAME hidden TO last_epoch", databases.second)
+        await_kept(node, "late", "all", DOUBTED)
+
+
+def test_a_start_that_a_node_learns_under_its_lease_is_checked_too(databases):
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    databases.cut_over_as_older_tool()
+    damage = ("UPDATE shardbus.entities SET checksum = checksum # 1 WHERE type = "
+              "(SELECT type FROM shardbus.types WHERE name = '$subscriptions')")
+    databases.postgres.sql(damage, databases.first)
+    with running(databases.first, Brief) as node:
+        for name in range(SOURCES):
+            post(node.client.entity("brief", str(name)))
+        databases.postgres.sql(damage, databases.first)
+        with shardbus.Worker(node.address, [Late]):
+            await_kept(node, "late", "all", DOUBTED)
+
+
+def test_a_cut_over_that_was_given_up_neither_leaves_a_trace_nor_hides_one(databases):
+    """The source refuses to give the shards away, after the target has committed their leases."""
+    sql = databases.postgres.sql
+    sql("ALTER TABLE shardbus.away ADD CONSTRAINT stays CHECK (root < 0)", databases.first)
+    with pytest.raises(AssertionError, match="stays"):
+        databases.order("move", "brief", "--to", "second")
+    sql("ALTER TABLE shardbus.away DROP CONSTRAINT stays", databases.first)
+    total = "SELECT sum(last_epoch) = 0 FROM shardbus.carried"
+    assert sql(total, databases.second) == [["f"]], "an older tool's equal rows would count"
+    databases.order("move", "brief", "--resume")
+    assert sql(total, databases.second) == [["t"]]
+
+
+def test_only_the_moved_shards_get_missing_leases(databases):
+    """A restore takes a lease in an added database as proof that the shard is there."""
+    databases.postgres.sql("DELETE FROM shardbus.leases WHERE shard > 0", databases.first)
+    databases.order("move", "brief", "--to", "second", "--shards", "0-1")
+    assert databases.postgres.sql("SELECT shard FROM shardbus.leases ORDER BY shard",
+                                  databases.second) == [["0"], ["1"]]
+
+
+def test_shards_that_came_without_leases_are_a_trace(databases):
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    databases.postgres.sql("DELETE FROM shardbus.carried", databases.second)
+    assert notices(databases.first) == DOUBTED
+
+
+def test_a_move_keeps_the_doubt_about_shards_that_may_get_their_first_lease_during_it(databases):
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    databases.postgres.sql("DELETE FROM shardbus.carried; DELETE FROM shardbus.leases",
+                           databases.second)
+    databases.order("move", "brief", "--rollback")
+    assert notices(databases.first) == DOUBTED
+
+
+def test_a_refused_lease_of_a_node_with_more_shards_is_no_trace(databases):
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    databases.postgres.sql("INSERT INTO shardbus.leases (type, shard) SELECT type, 7 "
+                           "FROM shardbus.types WHERE name = 'brief'", databases.second)
+    assert notices(databases.first) == TRUSTED
+
+
+def test_a_target_that_has_lost_the_leases_of_a_cut_over_has_no_trace(databases):
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    sql = databases.postgres.sql
+    ((ticket,),) = sql("SELECT max(ticket) FROM shardbus.away", databases.first)
+    sql("DELETE FROM shardbus.carried; INSERT INTO shardbus.away SELECT type, root, 0, "
+        f"{ticket}, true, true, 0 FROM shardbus.types, generate_series(0, 3) root "
+        "WHERE name = 'brief'", databases.second)
+    assert notices(databases.first) == TRUSTED
+
+
+def test_a_trace_stays_in_the_database_that_its_shards_have_left(databases, tmp_path):
+    """A node that has not followed them yet asks that one, and so may a backup."""
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    databases.cut_over_as_older_tool()
+    databases.order("move", "brief", "--rollback")
+    databases.postgres.sql("DELETE FROM shardbus.carried", databases.first)
     databases.take("restore", tmp_path)
     assert notices(databases.first) == DOUBTED
 
 
-def test_databases_without_the_source_get_the_floor_even_if_they_come_later(databases):
+@pytest.mark.parametrize("lost", ["first", "second"])
+def test_moves_after_the_restore_of_one_database_leave_no_trace(databases, tmp_path, lost):
+    databases.order("move", "brief", "--to", "second", "--shards", "0-1")
     subscribe(databases.first)
-    third = databases.postgres.new_database()
-    databases.order("add", "third", databases.without_password(third))
-    floors = [databases.postgres.sql("SELECT epoch_floor FROM shardbus.history", url)
-              for url in (databases.first, databases.second, third)]
-    assert floors == 3 * [[["1"]]]
+    databases.take(f"restore {lost}", tmp_path)
+    databases.order("move", "brief", "--drop-source")
+    databases.order("move", "brief", "--to", "second")
+    databases.order("move", "brief", "--rollback")
+    assert notices(databases.first) == TRUSTED
+
+
+@pytest.mark.parametrize("rolls_back", [False, True])
+def test_a_restore_of_first_finds_all_sources_after_a_partial_move(databases, tmp_path, rolls_back):
+    databases.order("move", "brief", "--to", "second", "--shards", "0-1")
+    subscribe(databases.first)
+    if rolls_back:
+        databases.order("move", "brief", "--rollback")
+    databases.take("restore first", tmp_path)
+    assert notices(databases.first) == TRUSTED
+    with running(databases.first, Brief) as node:
+        for name in range(SOURCES):
+            assert post(node.client.entity("brief", str(name))) == 2
 
 
 def test_a_detached_clone_keeps_it(postgres):

@@ -8,7 +8,24 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kRequiredElements = 14, kStartElements = 17, kSubscriptionElements = 18;
+constexpr std::uint32_t kRequiredElements = 14, kStartElements = 17, kSubscriptionElements = 19;
+
+std::map<std::uint64_t, std::uint64_t> read_by_database(wire::Cursor& in) {
+  std::map<std::uint64_t, std::uint64_t> values;
+  for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
+    const std::uint64_t database = in.uint();
+    values[database] = in.uint();
+  }
+  return values;
+}
+
+void write_by_database(wire::Writer& out, const std::map<std::uint64_t, std::uint64_t>& values) {
+  out.map(values.size());
+  for (const auto& [database, value] : values) {
+    out.uint(database);
+    out.uint(value);
+  }
+}
 
 void read_subscription(wire::Cursor& in, Subscription& one) {
   const std::uint32_t elements = in.array();
@@ -30,8 +47,9 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.confirmed = elements > kRequiredElements && in.boolean();
   one.has_origins = elements > kRequiredElements + 1 && in.uint(2) == 1;
   if (elements >= kStartElements && !in.take_nil()) one.start = in.uint(UINT64_MAX);
+  if (elements > kStartElements && !in.take_nil()) one.custody = in.uint(UINT64_MAX);
   if (elements < kSubscriptionElements) return;
-  if (!in.take_nil()) one.custody = in.uint(UINT64_MAX);
+  one.older_moves = read_by_database(in);
   in.skip(elements - kSubscriptionElements);
 }
 
@@ -55,35 +73,14 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.uint(one.has_origins ? 1 : 0);
   one.start ? out.uint(*one.start) : out.nil();
   one.custody ? out.uint(*one.custody) : out.nil();
+  write_by_database(out, one.older_moves);
 }
 
 bool knows_all(const std::vector<DatabaseServer>& servers) {
   return std::ranges::count(servers, 0U, &DatabaseServer::run) == 0;
 }
 
-std::map<std::uint64_t, std::uint64_t> read_by_database(wire::Cursor& in) {
-  std::map<std::uint64_t, std::uint64_t> values;
-  for (std::uint32_t left = in.map(); left > 0 && in.ok(); --left) {
-    const std::uint64_t database = in.uint();
-    values[database] = in.uint();
-  }
-  return values;
-}
-
-void write_by_database(wire::Writer& out, const std::map<std::uint64_t, std::uint64_t>& values) {
-  out.map(values.size());
-  for (const auto& [database, value] : values) {
-    out.uint(database);
-    out.uint(value);
-  }
-}
-
 }  // namespace
-
-std::uint64_t Custody::tied_to_server() const {
-  return fnv1a64(std::to_string(number) + " " + std::to_string(first.run) + " " +
-                 std::to_string(first.timeline));
-}
 
 std::string Subscription::receiver_of(const std::string& source_id) const {
   if (spec.buckets == 0) return spec.to.value_or(source_id);

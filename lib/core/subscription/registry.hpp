@@ -3,19 +3,10 @@
 
 #include <map>
 
+#include "base/model/epoch_floor.hpp"
 #include "base/model/subscription.hpp"
 
 namespace shardbus::subscription {
-
-// What the floor of epochs depends on; see EpochFloor.
-struct Custody {
-  // Stands for the number while the first database stays on that run and timeline. A timeline alone
-  // may be hidden, or may return after pg_upgrade.
-  [[nodiscard]] std::uint64_t tied_to_server() const;
-
-  std::uint64_t number = 0;
-  DatabaseServer first{};
-};
 
 struct Subscription {
   // The entity that gets the events of this one.
@@ -26,8 +17,13 @@ struct Subscription {
   // Whether a lease with that epoch was granted after the start.
   [[nodiscard]] bool precedes(std::uint64_t granted) const { return start && *start < granted; }
   // Whether a lease from after the start may have a lower epoch all the same.
-  [[nodiscard]] bool has_lost_floor(const Custody& present) const {
-    return start && custody && *custody != present.number && *custody != present.tied_to_server();
+  [[nodiscard]] bool has_lost_floor(std::uint64_t present_custody) const {
+    return start && custody && *custody != present_custody;
+  }
+  // Likewise, by the digest of a database that has granted a lease of the source.
+  [[nodiscard]] bool has_lost_floor_in(std::uint32_t database, std::uint64_t digest) const {
+    const auto earlier = older_moves.find(database);
+    return start && digest != (earlier == older_moves.end() ? 0 : earlier->second);
   }
   void begin_sweep();
   void end_sweep();
@@ -58,7 +54,8 @@ struct Subscription {
   // sources apart whenever `has_origins` does not. `after=0` needs none, and a change of `after`
   // keeps it, because no new one could be taken beside a member before 0.4.0.
   std::optional<std::uint64_t> start{};
-  std::optional<std::uint64_t> custody{};  // just before that; see Custody
+  std::optional<std::uint64_t> custody{};  // just before that; see EpochFloor
+  OlderMoves older_moves{};                // likewise
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers

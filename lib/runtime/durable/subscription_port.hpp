@@ -21,8 +21,9 @@ class SubscriptionPort {
  public:
   virtual ~SubscriptionPort() = default;
 
-  // Whether the node knows every subscription that was stored before it got the shard's lease.
-  // If not, it ends Pause::no_store when it does.
+  // Whether the node knows every subscription that was stored before it got the shard's lease,
+  // and whether an older tool has moved the shard since. If not, it ends Pause::no_store when it
+  // does.
   virtual bool may_serve(DurableShard& shard) = 0;
   // Takes the position rows out of an entity's reminders. Errors: store_corrupt.
   virtual Status restore(Record& record, std::vector<store::Reminder>& reminders) = 0;

@@ -24,6 +24,7 @@ struct Confirmations::Attempt {
   Status obstacle{Errc::not_ready, "the store or a member is slow to answer; try again"};
   std::uint32_t setbacks = 0;
   std::uint64_t custody = 0;  // before the floor was raised
+  OlderMoves older_moves{};
   bool busy = false;
   bool is_marked = false;  // by all members, while the registry is damaged
   LeaseCensus census{};
@@ -184,9 +185,10 @@ void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& s
 
 // A release that does not know the subscription can only write under a later lease.
 void Confirmations::take_start(const AttemptPtr& attempt) {
-  auto raised = [this, attempt, custody = keeper_.custody()](const Result<RaisedFloor>& floor) {
+  attempt->custody = keeper_.custody();
+  auto raised = [this, attempt](const Result<RaisedFloor>& floor) {
     if (!floor) return end_round(*attempt, floor.error());
-    attempt->custody = floor->is_everywhere ? custody.number : custody.tied_to_server();
+    attempt->older_moves = floor->older_moves;
     confirm(attempt, floor->epoch);
   };
   dynamic_cast<EpochFloor&>(parts_.link.store())
@@ -204,6 +206,7 @@ void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64
     if (one->start || !start) return Status();
     one->start = start;
     one->custody = attempt->custody;
+    one->older_moves = attempt->older_moves;
     // Its sources have had no origins so far, and those with a mark get one only in a sweep.
     if (one->spec.after == SubscriptionSpec::After::zero) one->begin_sweep();
     return Status();

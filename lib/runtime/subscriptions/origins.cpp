@@ -57,8 +57,7 @@ void Origins::ensure(Record& record, const Subscription& subscription) const {
   std::uint64_t revision = record.stored.revision;
   if (!wants_all && keeper_.trusts_origins(subscription)) {
     revision = 0;
-  } else if (subscription.precedes(record.epoch) ||
-             subscription.has_lost_floor(keeper_.custody())) {
+  } else if (subscription.precedes(record.epoch) || keeper_.doubts_floor(subscription)) {
     // A mark without an origin is from `after=0`, or from the time of a damaged registry.
     const auto* const marked = EntityPositions::find(record, subscription.receiver);
     revision = settled.value_or(marked == nullptr ? 0 : marked->mark.intact);

@@ -75,7 +75,7 @@ std::map<Key, SubscriptionSpec> RegistryKeeper::hosted() const {
 // The registry is in the first database, whose outage must not stop the shards of the others. A
 // member's copy is enough for them, because no sweep begins before all members have read the
 // change. Nor may a damaged registry stop the writers. A sweep makes up for what they have missed.
-bool RegistryKeeper::may_serve(DurableShard& shard) {
+bool RegistryKeeper::knows_enough(DurableShard& shard) {
   if (shard.awaited_registry == 0) shard.awaited_registry = reads_.demanded = reads_.begun + 1;
   // What is written here after a receiver has attached here must have its mark.
   const auto is_unstored = [&](const auto& one) {
@@ -144,7 +144,7 @@ void RegistryKeeper::queue(Change change) {
   edits_.push_back(std::move(change));
 }
 
-Time RegistryKeeper::next_deadline() const {
+Time RegistryKeeper::next_read() const {
   if (is_calling()) return kNever;
   return has_work() ? not_before_ : next_poll_;
 }
@@ -157,7 +157,8 @@ void RegistryKeeper::step() {
     seen_grants_ = parts_.leases.grants();
     review_servers();
   }
-  if (next_deadline() <= parts_.context.now) read();
+  if (next_read() <= parts_.context.now) read();
+  moves_.step();
 }
 
 void RegistryKeeper::review_releases() {
@@ -202,10 +203,7 @@ void RegistryKeeper::presume_declared() {
 
 void RegistryKeeper::review_servers() {
   servers_ = parts_.servers();
-  for (const DatabaseServer& one : servers_) {
-    fence_.raise(one.database, one.timeline);
-    if (one.number == 0 && one.run != 0) custody_.first = one;
-  }
+  for (const DatabaseServer& one : servers_) fence_.raise(one.database, one.timeline);
   has_news_ = with_own_news(parts_.context.app_now(), 0) != registry_;
   if (!has_news_ && !registry_.all().empty()) stored_servers_ = servers_;
 }
@@ -255,7 +253,7 @@ void RegistryKeeper::read_custody(
   auto read = [this, loaded, done](const Result<std::uint64_t>& custody) {
     reads_custody_ = false;
     if (!custody) return done(custody.error());
-    custody_.number = *custody;
+    custody_ = *custody;
     done(loaded);
   };
   dynamic_cast<EpochFloor&>(parts_.link.store())
@@ -289,6 +287,7 @@ void RegistryKeeper::on_read(const runtime::DocumentStore::Loaded& loaded) {
 
 void RegistryKeeper::adopt(Registry registry) {
   if (registry != registry_) ++changes_;
+  moves_.before_adopting(registry);
   unlisted_.on_read(registry_, registry);
   registry_ = std::move(registry);
   review_servers();
@@ -301,9 +300,9 @@ void RegistryKeeper::report_lost_floor(const Subscription& one) const {
   if (!reported_floors_.insert(one.number).second) return;
   parts_.context.listener->log(
       LogLevel::warn, "subscription.start_unknown",
-      one.label() + " error=a release before 0.4.0 may have restored or changed the databases " +
-          "since its start, so sources that it has not reached report all trimmed events as " +
-          "expired");
+      one.label() +
+          " error=a release before 0.4.0 may have moved or restored its sources, so those that it "
+          "has not reached report all trimmed events as expired");
 }
 
 void RegistryKeeper::write() {

@@ -6,6 +6,7 @@
 #include "core/subscription/timeline_fence.hpp"
 #include "core/subscription/unlisted.hpp"
 #include "runtime/durable/document_store.hpp"
+#include "runtime/subscriptions/move_check.hpp"
 #include "runtime/subscriptions/parts.hpp"
 
 namespace shardbus::subscription {
@@ -48,8 +49,12 @@ class RegistryKeeper {
   [[nodiscard]] bool trusts_origins(const Subscription& one) const {
     return one.has_origins && !registry_.has_diverged(servers_);
   }
-  // Its number is as of the last read that found a subscription.
-  [[nodiscard]] const Custody& custody() const { return custody_; }
+  // See EpochFloor. It is as of the last read that found a subscription.
+  [[nodiscard]] std::uint64_t custody() const { return custody_; }
+  // Whether a lease from after its start may have a lower epoch all the same.
+  [[nodiscard]] bool doubts_floor(const Subscription& one) const {
+    return one.has_lost_floor(custody_) || moves_.has_lost_floor(one);
+  }
   // Logs once for each subscription that a source may report earlier events as expired.
   void report_lost_floor(const Subscription& one) const;
   // Whether the stored one cannot be read until an operator repairs it.
@@ -65,7 +70,7 @@ class RegistryKeeper {
   // Those whose receivers this node hosts.
   [[nodiscard]] std::map<Key, SubscriptionSpec> hosted() const;
   // See SubscriptionPort.
-  bool may_serve(DurableShard& shard);
+  bool may_serve(DurableShard& shard) { return knows_enough(shard) && moves_.has_checked(shard); }
   // For a new incarnation of the node.
   void succeed(const RegistryKeeper& former);
   // `done` follows a read that begins after this call.
@@ -79,8 +84,8 @@ class RegistryKeeper {
   void store(Edit edit, Done done) { queue({std::move(edit), std::move(done), false}); }
 
   void step();
-  [[nodiscard]] Time next_deadline() const;
-  [[nodiscard]] bool is_busy() const { return is_calling() || has_work(); }
+  [[nodiscard]] Time next_deadline() const { return std::min(next_read(), moves_.next_deadline()); }
+  [[nodiscard]] bool is_busy() const { return is_calling() || has_work() || moves_.is_busy(); }
 
  private:
   struct Declared {
@@ -103,6 +108,8 @@ class RegistryKeeper {
   [[nodiscard]] bool has_read_as_member() const {
     return reads_.at_join != 0 && reads_.succeeded >= reads_.at_join;
   }
+  bool knows_enough(DurableShard& shard);
+  [[nodiscard]] Time next_read() const;
   void queue(Change change);
   void review_releases();
   void presume_declared();
@@ -123,7 +130,8 @@ class RegistryKeeper {
   Registry registry_;
   Unlisted unlisted_;
   std::uint64_t revision_ = 0, changes_ = 0;
-  Custody custody_;
+  std::uint64_t custody_ = 0;
+  MoveCheck moves_{parts_, registry_, unlisted_};
   bool reads_custody_ = false;
   mutable std::set<std::uint32_t> reported_floors_;  // by the numbers of their subscriptions
   std::uint64_t timeline_ = parts_.link.database(0)->timeline().number;  // before the last read

@@ -30,9 +30,12 @@ Layouts read_layouts(const Snapshot& snapshot, const std::string& cluster) {
   return layouts;
 }
 
-// Only subscriptions need one.
-void add_receipt(const Snapshot& snapshot, const std::string& cluster, Layouts& layouts) {
+// Only subscriptions need one. An archive has no traces of older moves, so it cannot vouch for a
+// cluster that has any.
+void add_receipt(const Snapshot& snapshot, const StoreOptions& options, const std::string& cluster,
+                 Layouts& layouts) {
   if (!layouts.contains(kRegistryType)) return;
+  if (snapshot.whereabouts.version != 0 && databases::has_older_moves(options, cluster)) return;
   const SnapshotPart& first = snapshot.parts.front();
   std::string& receipt = layouts[kReceiptType];
   receipt = receipt_for_archive(
@@ -107,7 +110,7 @@ BackupInfo write_backup(const StoreOptions& options, const std::string& cluster,
                         const Locate& locate, BlockWriter& file) {
   const Snapshot snapshot = take_snapshot(options, cluster, locate);
   Layouts layouts = read_layouts(snapshot, cluster);
-  add_receipt(snapshot, cluster, layouts);
+  add_receipt(snapshot, options, cluster, layouts);
   BackupInfo info{.cluster = cluster, .time_ms = snapshot.parts.front().time_ms};
   for (const SnapshotPart& part : snapshot.parts)
     info.databases.push_back(part.database->describe().location);

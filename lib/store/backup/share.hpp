@@ -8,8 +8,10 @@
 namespace shardbus::store::backup {
 
 // Writes, in one transaction, the shards that `directory` places in database `number`, wherever
-// they were at the time of the backup.
-void load_share(BlockReader& file, const BackupInfo& verified, const Directory& directory,
-                std::uint32_t number, RowDatabase& target);
+// they were at the time of the backup. Returns whether the archive has subscriptions, and rows
+// that an older tool may have moved; see store/custody.hpp.
+[[nodiscard]] bool load_share(BlockReader& file, const BackupInfo& verified,
+                              const Directory& directory, std::uint32_t number,
+                              RowDatabase& target);
 
 }  // namespace shardbus::store::backup

@@ -7,8 +7,6 @@
 #include "store/databases/settings.hpp"
 #include "store/databases/survivors.hpp"
 #include "store/databases/transfer.hpp"
-#include "store/postgresql/epoch_floor.hpp"
-#include "store/postgresql/schema.hpp"
 #include "store/url.hpp"
 #include "wire/enqueue_codec.hpp"
 
@@ -121,18 +119,6 @@ void drop_copies(Connection& db, const Survey& found, const Leg& leg, Pacer& pac
   db.query("UPDATE shardbus.away SET kept = false WHERE type = $1::bigint", {found.type});
 }
 
-// Gives the added database the floor of epochs. The lock keeps a raise from coming in between, and
-// so from missing that database.
-void save_with_floor(Fleet& fleet, Connection& added) {
-  postgresql::upgrade_schema(added);  // One that 0.2.0 has added before has no floor.
-  Connection& first = fleet.at(0);
-  first.script("BEGIN; SET LOCAL idle_in_transaction_session_timeout = 10000");
-  Rows floor = first.query("SELECT epoch_floor FROM shardbus.history FOR SHARE");
-  while (floor.next()) added.script(postgresql::raise_epoch_floor_sql(floor.u64(0)).c_str());
-  fleet.save();
-  first.script("COMMIT");
-}
-
 class Admin final : public DatabaseAdmin {
  public:
   explicit Admin(DriverOptions options) : options_(std::move(options)) {}
@@ -156,8 +142,7 @@ class Admin final : public DatabaseAdmin {
           "the directory is full: a cluster has at most 64 databases, counting removed ones");
     Database database{name, redact_store_url(url)};
     Connection& db = fleet.examine(database);
-    const bool is_new = known == databases.end();
-    if (is_new) {
+    if (known == databases.end()) {
       require_unused(db, fleet.directory(), database, fleet.cluster());
       PairingCheck(fleet.at(0), db, database, options_).require();
       databases.push_back(database);
@@ -170,7 +155,7 @@ class Admin final : public DatabaseAdmin {
                      "; choose another name, or if it is lost, use `store restore --database` or "
                      "`store remove --lost`");
     }
-    is_new ? save_with_floor(fleet, db) : fleet.save();
+    fleet.save();
     copy_directory_to_all(fleet);
   }
 

@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "store/postgresql/older_moves.hpp"
+
 namespace shardbus::store::databases {
 namespace {
 
@@ -13,6 +15,19 @@ constexpr const char* kSurveySql = R"(
     UNION ALL SELECT 2, shard, first_epoch, last_epoch, 0, false, false FROM shardbus.carried
     WHERE type = t.type AND $3::bigint <> 0) p ON true
   WHERE cluster = $1 AND name = $2)";
+
+// It also cancels the trace of the cut-over if the ticket says so; see postgresql/older_moves.hpp.
+constexpr const char* kAdmitSql = R"(
+  WITH admitted AS (
+    DELETE FROM shardbus.away WHERE arriving AND ticket = $3 AND type = (
+      SELECT type FROM shardbus.types WHERE cluster = $1 AND name = $2) RETURNING type, root)
+  INSERT INTO shardbus.carried
+  SELECT -(SELECT min(type) FROM admitted), root, 0, -sum(epoch) FROM (
+    SELECT root, 0, true FROM admitted
+    UNION ALL SELECT shard % 65536, last_epoch, false FROM shardbus.carried
+    WHERE type = (SELECT min(type) FROM admitted)) f (root, epoch, is_admitted)
+  WHERE $3 >= $4::bigint GROUP BY root HAVING bool_or(is_admitted)
+  ON CONFLICT (type, shard) DO UPDATE SET last_epoch = excluded.last_epoch)";
 
 std::uint32_t shards_of_layout(const std::string& layout) {
   std::uint32_t count = 0;
@@ -48,10 +63,7 @@ std::pair<Survey, Carried> survey_with_leases(Connection& db, const std::string&
 
 void admit(Connection& db, const std::string& cluster, const std::string& type,
            std::uint64_t ticket) {
-  db.query(
-      "DELETE FROM shardbus.away WHERE arriving AND ticket = $3 AND type = "
-      "(SELECT type FROM shardbus.types WHERE cluster = $1 AND name = $2)",
-      {cluster, type, ticket});
+  db.query(kAdmitSql, {cluster, type, ticket, postgresql::kTracelessTicket});
 }
 
 }  // namespace shardbus::store::databases

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "store/postgresql/epoch_floor.hpp"
+#include "store/postgresql/older_moves.hpp"
 
 namespace shardbus::store::databases {
 namespace {
@@ -14,6 +15,11 @@ constexpr const char* kAbsentOwnerSql = R"(
   SELECT o FROM unnest($2::text::bigint[]) o WHERE NOT EXISTS (
     SELECT FROM shardbus.writers
     WHERE (writer, cluster) = (o, $1) AND time_ms > shardbus.now_ms() - 3000) LIMIT 1)";
+
+// An older tool carries only the shards that have a lease, and only those leave a trace.
+constexpr const char* kAddMissingLeasesSql = R"(
+  INSERT INTO shardbus.leases (type, shard) SELECT $1::bigint, unnest($2::text::bigint[])
+  ON CONFLICT DO NOTHING)";
 
 constexpr const char* kExtendChainsSql = R"(
   INSERT INTO shardbus.carried AS c SELECT type, shard, epoch, epoch + 1 FROM shardbus.leases
@@ -66,9 +72,13 @@ std::string sql_array_of(const Numbers& numbers) {
   return "{" + text + "}";
 }
 
-std::uint64_t new_ticket() {
+std::uint64_t new_ticket(Side& source, const std::string& roots, bool is_added) {
+  const bool is_traceless =
+      postgresql::digest_older_moves(source.db, source.type, is_added) == 0 &&
+      (!is_added || postgresql::has_vouched_for(source.db, source.type, roots));
   std::random_device random;
-  return (std::uint64_t{random()} << 30U ^ random()) | 1U;
+  return (std::uint64_t{random()} << 30U ^ random()) | 1U |
+         (is_traceless ? postgresql::kTracelessTicket : 0);
 }
 
 void pin_layout(Connection& db, const std::string& cluster, const std::string& type,
@@ -126,9 +136,9 @@ CutOver::CutOver(Fleet& fleet, const Leg& leg)
     : fleet_(fleet),
       leg_(leg),
       roots_(sql_array_of(leg.roots)),
-      ticket_(new_ticket()),
       source_(fleet.at(leg.from), pinned_type(fleet, leg, leg.from)),
-      target_(fleet.at(leg.to), pinned_type(fleet, leg, leg.to)) {
+      target_(fleet.at(leg.to), pinned_type(fleet, leg, leg.to)),
+      ticket_(new_ticket(source_, roots_, leg.from != 0)) {
   target_.db.query(
       "INSERT INTO shardbus.away SELECT $1::bigint, root, $3::bigint, $4::bigint, true, true, 0 "
       "FROM unnest($2::text::bigint[]) root ON CONFLICT (type, root) DO UPDATE "
@@ -180,6 +190,7 @@ void CutOver::thaw() {
 
 // This commit of the target also makes the rows that were copied before it durable.
 void CutOver::carry_leases() {
+  source_.db.query(kAddMissingLeasesSql, {source_.type, roots_});
   source_.db.query(kExtendChainsSql, {source_.type, roots_});
   Rows leases = source_.db.query(kReadLeasesSql, {source_.type, roots_});
   leases.next();

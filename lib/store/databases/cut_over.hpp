@@ -44,8 +44,8 @@ class CutOver {
   Fleet& fleet_;
   const Leg& leg_;
   const std::string roots_;  // as an SQL array
-  const std::uint64_t ticket_;
   Side source_, target_;
+  const std::uint64_t ticket_;
 };
 
 // Lets a type's layout change again.

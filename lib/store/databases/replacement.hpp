@@ -14,7 +14,8 @@ class Replacement {
   // Creates the schema, sets the mark, and removes what an interrupted restore has loaded.
   void prepare();
   // Once it has its rows, makes it database `number` of the directory, in one transaction.
-  void publish(DirectoryRecord directory, std::uint32_t number);
+  // `has_older_moves` is the result of load_share.
+  void publish(DirectoryRecord directory, std::uint32_t number, bool has_older_moves);
 
  private:
   void require_vacant();

@@ -1,4 +1,6 @@
 // The steps of restore_database, in an order that lets the command be repeated after any of them.
+#include <ranges>
+
 #include "store/backup/archive.hpp"
 #include "store/backup/share.hpp"
 #include "store/databases/pools.hpp"
@@ -7,6 +9,7 @@
 #include "store/databases/settings.hpp"
 #include "store/databases/survivors.hpp"
 #include "store/postgresql/hosts.hpp"
+#include "store/postgresql/older_moves.hpp"
 #include "store/postgresql/schema.hpp"
 #include "store/url.hpp"
 
@@ -94,9 +97,10 @@ class Restoration {
   void fill(Replacement& target, const DriverOptions& options, const DirectoryRecord& directory,
             std::uint32_t number) {
     stage_ = RestoreStage::loading;
-    backup::load_share(file_, info_, directory, number, *open_postgresql_rows(options));
+    const bool is_doubtful =
+        backup::load_share(file_, info_, directory, number, *open_postgresql_rows(options));
     stage_ = RestoreStage::publishing;
-    target.publish(directory, number);
+    target.publish(directory, number, is_doubtful);
   }
 
   backup::BlockReader& file_;
@@ -124,6 +128,19 @@ std::uint64_t read_older_tool_version(const StoreOptions& first, const std::stri
   DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
   return DirectLink(options).directory().older_tool_version;
+}
+
+bool has_older_moves(const StoreOptions& first, const std::string& cluster) {
+  DriverOptions options = options_for_first(first, cluster);
+  options.read_only = true;
+  DirectLink link(options);
+  const auto has_them = [&](const Database& added) {
+    return !added.removed() &&
+           postgresql::has_older_moves(DirectLink(options_for(added, options)).db(), cluster, true);
+  };
+  const std::vector<Database> listed = link.directory().databases;
+  return postgresql::has_older_moves(link.db(), cluster, false) ||
+         std::ranges::any_of(listed | std::views::drop(1), has_them);
 }
 
 void restore_settings(const StoreOptions& target, const std::string& cluster,

@@ -295,7 +295,7 @@ class RoutedStore final : public Store,
 
   void raise_epoch_floor(std::string type, std::uint64_t at_least,
                          Done<RaisedFloor> done) override {
-    raise_floor_in_all(routing_, std::move(type), at_least, std::move(done));
+    raise_floor_in_homes(routing_, std::move(type), at_least, std::move(done));
   }
 
   // The directory is read last, so that a later raise knows the moves that this number covers.
@@ -317,6 +317,10 @@ class RoutedStore final : public Store,
         0, CallKind::load,
         [cluster = routing_->cluster()](Connection& db) { return load_receipt(db, cluster); },
         std::move(read));
+  }
+
+  void digest_older_moves(std::string type, Done<std::uint64_t> done) override {
+    pools().at(0)->digest_older_moves(std::move(type), std::move(done));
   }
 
   void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override {

@@ -5,6 +5,7 @@
 #include "store/postgresql/epoch_floor.hpp"
 #include "store/postgresql/journal.hpp"
 #include "store/postgresql/map_replacement.hpp"
+#include "store/postgresql/older_moves.hpp"
 #include "store/postgresql/schema.hpp"
 #include "store/postgresql/scrub.hpp"
 #include "wire/big_endian.hpp"
@@ -111,6 +112,10 @@ class ServerSession final : public Session {
         "); LOCK TABLE shardbus.leases IN ROW SHARE MODE; " + raise_epoch_floor_sql(highest.u64(0));
     db_->script(sql.c_str());
     return highest.u64(0);
+  }
+
+  std::uint64_t digest_older_moves(const std::string& name) override {
+    return postgresql::digest_older_moves(*db_, type(name), !options_.identity.empty());
   }
 
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {

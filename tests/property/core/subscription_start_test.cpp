@@ -76,12 +76,24 @@ TEST_F(SubscriptionOrigins, OnlyAnEpochAboveTheStartIsLater) {
   EXPECT_TRUE(own().precedes(6));
 }
 
+TEST_F(SubscriptionOrigins, OnlyAnotherDigestOfOlderMovesLosesTheFloor) {
+  declare({}).older_moves = {{2, 7}};
+  EXPECT_FALSE(own().has_lost_floor_in(2, 9)) << "it has no start yet";
+  own().start = 5;
+  EXPECT_FALSE(own().has_lost_floor_in(2, 7));
+  EXPECT_FALSE(own().has_lost_floor_in(1, 0));
+  EXPECT_TRUE(own().has_lost_floor_in(2, 0));
+  EXPECT_TRUE(own().has_lost_floor_in(1, 7));
+}
+
 TEST_F(SubscriptionOrigins, ALostSubscriptionKeepsItsStart) {
   declare({}).start = 5U;
+  own().older_moves = {{2, 7}};
   Unlisted unlisted;
   unlisted.on_read(std::exchange(registry_, {}), Registry());
   unlisted.declare_lost(registry_);
   EXPECT_EQ(own().start, 5U);
+  EXPECT_EQ(own().older_moves, (OlderMoves{{2, 7}}));
 }
 
 }  // namespace
