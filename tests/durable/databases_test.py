@@ -134,7 +134,8 @@ def test_every_row_moves_and_bad_commands_change_nothing(start, several):
 
     several.store("move", "odd", "--to", "second", "--batch", "7")
     assert contents(several.second) == contents(several.first) == before
-    assert sql(several.second, "SELECT shard, epoch FROM shardbus.leases") == [["65537", "10"]]
+    assert sql(several.second, "SELECT shard, epoch FROM shardbus.leases ORDER BY shard") == [
+        *([str(never_leased), "1"] for never_leased in range(4)), ["65537", "10"]]
     assert "--drop-source" in several.refusal("move", "odd", "--to", "first")
     several.store("move", "odd", "--drop-source")
     assert contents(several.second) == before
