@@ -177,6 +177,16 @@ def test_an_older_move_before_the_start_ends_it_only_in_an_archive(databases, tm
     assert notices(databases.first) == (DOUBTED if step == "restore" else TRUSTED)
 
 
+def test_a_restore_from_before_the_subscription_clears_the_traces(databases, tmp_path):
+    databases.order("move", "brief", "--to", "second")
+    databases.cut_over_as_older_tool()
+    databases.order("backup", f"{tmp_path}/earlier.sbb")
+    subscribe(databases.first)
+    databases.postgres.drop_schema(databases.second)
+    databases.order("restore", f"{tmp_path}/earlier.sbb", "--database", "second")
+    assert notices(databases.first) == TRUSTED
+
+
 def test_a_list_with_digests_of_older_moves_opens(tmp_path):
     url = f"sqlite:{tmp_path}/restored"
     ctl_json("store", "restore", str(FIXTURE.with_stem("older-moves-1")), "--store", url)

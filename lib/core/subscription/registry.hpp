@@ -20,10 +20,11 @@ struct Subscription {
   [[nodiscard]] bool has_lost_floor(std::uint64_t present_custody) const {
     return start && custody && *custody != present_custody;
   }
-  // Likewise, by the digest of a database that has granted a lease of the source.
+  // Likewise, by the digest of a database that has granted a lease of the source. Traces vanish
+  // only with the rows that they concern, so 0 is always safe.
   [[nodiscard]] bool has_lost_floor_in(std::uint32_t database, std::uint64_t digest) const {
     const auto earlier = older_moves.find(database);
-    return start && digest != (earlier == older_moves.end() ? 0 : earlier->second);
+    return start && digest != 0 && (earlier == older_moves.end() || digest != earlier->second);
   }
   void begin_sweep();
   void end_sweep();

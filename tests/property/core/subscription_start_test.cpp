@@ -82,7 +82,8 @@ TEST_F(SubscriptionOrigins, OnlyAnotherDigestOfOlderMovesLosesTheFloor) {
   own().start = 5;
   EXPECT_FALSE(own().has_lost_floor_in(2, 7));
   EXPECT_FALSE(own().has_lost_floor_in(1, 0));
-  EXPECT_TRUE(own().has_lost_floor_in(2, 0));
+  EXPECT_FALSE(own().has_lost_floor_in(2, 0)) << "it was restored from before any start";
+  EXPECT_TRUE(own().has_lost_floor_in(2, 9));
   EXPECT_TRUE(own().has_lost_floor_in(1, 7));
 }
 
