@@ -237,11 +237,6 @@ std::uint64_t store::databases::read_older_tool_version(const StoreOptions& /*fi
   return 0;
 }
 
-bool store::databases::has_older_moves(const StoreOptions& /*first*/,
-                                       const std::string& /*cluster*/) {
-  return false;
-}
-
 void store::databases::restore_settings(const StoreOptions& /*target*/,
                                         const std::string& /*cluster*/,
                                         const Directory& /*saved*/) {}

@@ -38,9 +38,9 @@ class Session {
   virtual Store::Timed<Outcome> renew(milliseconds duration, const std::vector<Fence>& fences) = 0;
   virtual std::uint64_t raise_epoch_floor(const std::string& name, std::uint64_t at_least) = 0;
   // It is constant in memory, which no tool can copy. With PostgreSQL, RoutedStore answers.
-  virtual std::uint64_t custody() { return 0; }
+  virtual Custody custody() { return {}; }
   // Only PostgreSQL has moves.
-  virtual std::uint64_t digest_older_moves(const std::string& /*name*/) { return 0; }
+  virtual std::uint64_t lapse(const std::string& /*name*/) { return 0; }
   virtual std::vector<Outcome> commit(const Commit& commit) = 0;
   // Right after `commit`; see JournalReader::commit_with_time.
   virtual std::int64_t commit_time(const Commit& commit, const std::vector<Outcome>& outcomes,

@@ -150,24 +150,21 @@ void SessionStore::renew(milliseconds duration, std::vector<Fence> fences,
 }
 
 void SessionStore::raise_epoch_floor(std::string type, std::uint64_t at_least,
-                                     Done<RaisedFloor> done) {
+                                     Done<std::uint64_t> done) {
   submit(make_call(CallKind::repartition, kRequestRowBytes, std::move(done),
                    [name = std::move(type), at_least](Session& session) {
-                     const std::uint64_t moves = session.digest_older_moves(name);
-                     return RaisedFloor{session.raise_epoch_floor(name, at_least),
-                                        moves == 0 ? OlderMoves() : OlderMoves{{0, moves}}};
+                     return session.raise_epoch_floor(name, at_least);
                    }));
 }
 
-void SessionStore::read_custody(Done<std::uint64_t> done) {
+void SessionStore::read_custody(Done<Custody> done) {
   submit(make_call(CallKind::load, kRequestRowBytes, std::move(done),
                    [](Session& session) { return session.custody(); }));
 }
 
-void SessionStore::digest_older_moves(std::string type, Done<std::uint64_t> done) {
-  submit(make_call(
-      CallKind::load, kRequestRowBytes, std::move(done),
-      [name = std::move(type)](Session& session) { return session.digest_older_moves(name); }));
+void SessionStore::read_lapse(std::string type, Done<std::uint64_t> done) {
+  submit(make_call(CallKind::load, kRequestRowBytes, std::move(done),
+                   [name = std::move(type)](Session& session) { return session.lapse(name); }));
 }
 
 void SessionStore::commit(std::shared_ptr<const Commit> commit, Done<std::vector<Outcome>> done) {

@@ -62,9 +62,10 @@ class SessionStore : public Store,
   void acquire(Owner owner, milliseconds duration, std::vector<LeaseRequest> requests,
                Done<Timed<Lease>> done) override;
   void renew(milliseconds duration, std::vector<Fence> fences, Done<Timed<Outcome>> done) override;
-  void raise_epoch_floor(std::string type, std::uint64_t at_least, Done<RaisedFloor> done) override;
-  void read_custody(Done<std::uint64_t> done) override;
-  void digest_older_moves(std::string type, Done<std::uint64_t> done) override;
+  void raise_epoch_floor(std::string type, std::uint64_t at_least,
+                         Done<std::uint64_t> done) override;
+  void read_custody(Done<Custody> done) override;
+  void read_lapse(std::string type, Done<std::uint64_t> done) override;
   void commit(std::shared_ptr<const Commit> commit, Done<std::vector<Outcome>> done) override;
   void load(std::vector<EntityKey> keys, Done<std::vector<StoredEntity>> done) override;
   void find_operations(std::vector<OperationKey> keys,

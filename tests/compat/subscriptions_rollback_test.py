@@ -367,6 +367,34 @@ def test_a_forgotten_move_of_shards_that_were_never_leased_hides_no_loss(new_dat
     assert expired_after_upgrade(url).keys() - {"a"} == set(WRITTEN)
 
 
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+@pytest.mark.parametrize("then", ["move", "restore"])
+def test_a_move_by_an_older_tool_before_the_start_costs_no_false_notice(new_database, tmp_path,
+                                                                        release, then):
+    url = new_database()
+    write_with_uneven_epochs(url, UNTOUCHED + WRITTEN)
+    order(release, url, "add", "second", new_database())
+    order(release, url, "move", "counter", "--to", "second")
+    begin_without_source(url)
+    if then == "move":
+        order("new", url, "move", "counter", "--rollback")
+    else:
+        order("new", url, "backup", tmp_path / "all.sbb")
+        order("new", url := new_database(), "restore", tmp_path / "all.sbb")
+    write_with_old_node(url, 4, WRITTEN)
+    assert expired_after_upgrade(url) == dict.fromkeys(WRITTEN, 1)
+
+
+def test_a_later_move_hides_no_loss_of_a_forgotten_move(new_database):
+    url = begin_in_second_database(new_database)
+    order("new", url, "add", "third", new_database())
+    with forgotten_by_first_database(url):
+        order("old", url, "move", "counter", "--to", "third")
+    write_with_old_node(url, 4, WRITTEN)
+    order("new", url, "move", "counter", "--to", "first")
+    assert expired_after_upgrade(url) == dict.fromkeys(WRITTEN + UNTOUCHED, 1)
+
+
 def test_a_node_that_cannot_reach_the_first_database_hides_no_loss(new_database):
     url = begin_in_second_database(new_database)
     sql(url, f"CREATE ROLE remote SUPERUSER LOGIN PASSWORD '{os.environ['PGPASSWORD']}'")

@@ -12,12 +12,18 @@ from archives import archive, await_kept, await_row, kept, operate
 from cluster import PATIENT, Cluster
 from daemons import ctl_json
 from postgres import Postgres
-from rooms import Brief, post
+from rooms import Brief, Posts, post
 
 FIXTURE = pathlib.Path(__file__).with_name("fixtures") / "custody-1.sbb"
 SOURCES = 40
 TRUSTED, DOUBTED = [], SOURCES * ["(expired 2)"]
 Late = archive("late", "brief", after="now", to="all", on_notice="note")
+Later = archive("later", "brief", after="now", to="all", on_notice="note")
+
+
+@shardbus.define("brief", shards=40, snapshot_every=2, keep_events=0)
+class Wide(Posts):
+    pass
 
 
 @contextlib.contextmanager
@@ -29,8 +35,8 @@ def running(url, *hosted):
         assert node.stop() == 0
 
 
-def write_trimmed_sources(url, count=SOURCES):
-    with running(url, Brief) as node:
+def write_trimmed_sources(url, count=SOURCES, source=Brief):
+    with running(url, source) as node:
         for name in range(count):
             post(node.client.entity("brief", str(name)), 1, 2)
 
@@ -48,6 +54,13 @@ def notices(url):
         return found
 
 
+def notices_of_both(url, source=Brief):
+    with running(url, source, Late, Later) as node:
+        for name in ("late", "later"):
+            operate(node, "wait", name, "brief")
+        return kept(node, "late", "all"), kept(node, "later", "all")
+
+
 def back_up_a_custody(folder):
     """The fixture was written by this."""
     url = f"sqlite:{folder}/db"
@@ -58,10 +71,10 @@ def back_up_a_custody(folder):
 
 
 class Databases:
-    def __init__(self, postgres):
+    def __init__(self, postgres, source=Brief, count=SOURCES):
         self.postgres = postgres
         self.first, self.second = postgres.new_database(), postgres.new_database()
-        write_trimmed_sources(self.first)
+        write_trimmed_sources(self.first, count, source)
         self.order("add", "second", self.without_password(self.second))
 
     def without_password(self, url):
@@ -82,6 +95,10 @@ class Databases:
         """What a move away from `second` and back leaves there."""
         self.postgres.sql("UPDATE shardbus.carried SET last_epoch = last_epoch + 2 WHERE type > 0",
                           self.second)
+
+    def move_as_older_tool(self, *options):
+        self.order("move", "brief", "--to", "second", *options)
+        self.cut_over_as_older_tool()
 
     def allow_second(self, allowed):
         name = self.second.rpartition("/")[2]
@@ -109,6 +126,9 @@ class Databases:
             self.order("move", "brief", "--rollback")
             self.order("move", "brief", "--drop-source")
             self.order("remove", "second")
+        elif step == "move some":
+            self.order("move", "brief", "--drop-source")
+            self.order("move", "brief", "--to", "first", "--shards", "1-2")
 
 
 @pytest.fixture(name="databases")
@@ -166,20 +186,130 @@ def test_a_failover_ends_it_only_if_it_hides_an_older_move(databases, tmp_path, 
     assert notices(databases.first) == (DOUBTED if forgotten else TRUSTED)
 
 
-@pytest.mark.parametrize("step", ["nothing", "detach", "restore"])
-def test_an_older_move_before_the_start_ends_it_only_in_an_archive(databases, tmp_path, step):
-    """The step `restore` wrote the fixture older-moves-1.sbb."""
-    databases.order("move", "brief", "--to", "second")
-    databases.cut_over_as_older_tool()
+@pytest.mark.parametrize("step", ["nothing", "detach", "restore", "restore first", "restore second",
+                                  "remove second", "move some"])
+def test_an_older_move_before_the_start_does_not_end_it(databases, tmp_path, step):
+    databases.move_as_older_tool()
     subscribe(databases.first)
     databases.order("accept", "--yes")
     databases.take(step, tmp_path)
-    assert notices(databases.first) == (DOUBTED if step == "restore" else TRUSTED)
+    assert notices(databases.first) == TRUSTED
+
+
+@pytest.mark.parametrize("step", ["nothing", "restore", "restore second", "remove second"])
+def test_an_older_move_between_two_starts_ends_it_only_for_the_first(databases, tmp_path, step):
+    """The step `restore` wrote the fixture lapses-1.sbb."""
+    databases.move_as_older_tool()
+    subscribe(databases.first)
+    databases.cut_over_as_older_tool()
+    with running(databases.first, Later):
+        pass
+    databases.take(step, tmp_path)
+    assert notices_of_both(databases.first) == (DOUBTED, TRUSTED)
+
+
+def test_an_archive_keeps_its_lapses_through_further_copies(tmp_path, postgres):
+    between, last = f"sqlite:{tmp_path}/restored", postgres.new_database()
+    ctl_json("store", "restore", str(FIXTURE.with_stem("lapses-1")), "--store", between)
+    ctl_json("store", "backup", f"{tmp_path}/again.sbb", "--store", between)
+    ctl_json("store", "restore", f"{tmp_path}/again.sbb", "--store", last)
+    assert notices_of_both(between) == notices_of_both(last) == (DOUBTED, TRUSTED)
+
+
+@pytest.mark.parametrize("step", ["restore", "restore second"])
+def test_a_start_after_a_restore_is_trusted_whatever_the_archive_doubts(databases, tmp_path,
+                                                                        tmp_path_factory, step):
+    databases.move_as_older_tool()
+    subscribe(databases.first)
+    databases.cut_over_as_older_tool()
+    databases.take(step, tmp_path)
+    with running(databases.first, Later):
+        pass
+    databases.take("restore", tmp_path_factory.mktemp("again"))
+    assert notices_of_both(databases.first) == (DOUBTED, TRUSTED)
+
+
+def test_a_database_from_an_archive_without_a_receipt_ends_it_only_for_earlier_starts(databases,
+                                                                                      tmp_path):
+    databases.order("move", "brief", "--to", "second")
+    subscribe(databases.first)
+    databases.postgres.drop_schema(databases.second)
+    databases.order("restore", str(FIXTURE.with_stem("older-moves-1")), "--database", "second")
+    with running(databases.first, Later):
+        pass
+    databases.take("restore", tmp_path)
+    assert notices_of_both(databases.first) == (DOUBTED, TRUSTED)
+
+
+def test_a_restore_keeps_the_floor_above_a_start_that_no_lease_has_reached(databases, tmp_path):
+    """Another cluster in the same database may have raised the floor that far."""
+    databases.move_as_older_tool()
+    databases.postgres.sql(f"UPDATE shardbus.history SET epoch_floor = {2 ** 50}", databases.first)
+    subscribe(databases.first)
+    databases.take("restore", tmp_path)
+    assert databases.postgres.sql(f"SELECT epoch_floor > {2 ** 50} FROM shardbus.history",
+                                  databases.first) == [["t"]]
+
+
+def test_an_older_move_of_another_type_does_not_end_it_in_an_archive(databases, tmp_path):
+    with running(databases.first, archive("other", "brief")) as node:
+        await_row(node, "other", state="no_source")
+        kept(node, "other", "any")
+    databases.order("move", "other", "--to", "second")
+    subscribe(databases.first)
+    databases.cut_over_as_older_tool()
+    databases.take("restore", tmp_path)
+    assert notices(databases.first) == TRUSTED
+
+
+def test_shards_that_an_older_tool_moved_without_leases_may_get_their_first(databases):
+    databases.order("move", "brief", "--to", "second")
+    databases.postgres.sql("DELETE FROM shardbus.carried WHERE shard > 0; "
+                           "DELETE FROM shardbus.leases WHERE shard > 0", databases.second)
+    subscribe(databases.first)
+    assert notices(databases.first) == TRUSTED
+
+
+def test_traces_that_shards_have_left_behind_do_not_count_when_others_arrive(databases):
+    sql = databases.postgres.sql
+    databases.order("move", "brief", "--to", "second")
+    databases.order("move", "brief", "--rollback")
+    databases.order("move", "brief", "--drop-source")
+    sql("UPDATE shardbus.away SET ticket = 1", databases.second)  # as an older tool leaves it
+    subscribe(databases.first)
+    databases.order("move", "brief", "--to", "second", "--shards", "0-1")
+    assert notices(databases.first) == TRUSTED
+
+
+def test_a_start_during_an_unfinished_move_after_an_older_one_is_trusted(databases):
+    databases.move_as_older_tool()
+    sql = databases.postgres.sql
+    sql("ALTER TABLE shardbus.away ADD CONSTRAINT stays CHECK (root < 0)", databases.second)
+    with pytest.raises(AssertionError, match="stays"):
+        databases.order("move", "brief", "--rollback")
+    sql("ALTER TABLE shardbus.away DROP CONSTRAINT stays", databases.second)
+    subscribe(databases.first)
+    databases.order("move", "brief", "--resume")
+    assert notices(databases.first) == TRUSTED
+
+
+def test_many_sources_and_shards_in_two_databases_tell_both_starts_apart(postgres, monkeypatch,
+                                                                        tmp_path):
+    monkeypatch.setenv("PGPASSWORD", postgres.password)
+    databases = Databases(postgres, Wide, 10 * SOURCES)
+    databases.move_as_older_tool("--shards", "0-19")
+    subscribe(databases.first)
+    databases.cut_over_as_older_tool()
+    with running(databases.first, Later):
+        pass
+    databases.order("move", "brief", "--drop-source")
+    databases.order("move", "brief", "--to", "second", "--shards", "10-29")
+    databases.take("restore", tmp_path)
+    assert notices_of_both(databases.first, Wide) == (10 * DOUBTED, TRUSTED)
 
 
 def test_a_restore_from_before_the_subscription_clears_the_traces(databases, tmp_path):
-    databases.order("move", "brief", "--to", "second")
-    databases.cut_over_as_older_tool()
+    databases.move_as_older_tool()
     databases.order("backup", f"{tmp_path}/earlier.sbb")
     subscribe(databases.first)
     databases.postgres.drop_schema(databases.second)
@@ -316,15 +446,14 @@ def test_a_target_that_has_lost_the_leases_of_a_cut_over_has_no_trace(databases)
     assert notices(databases.first) == TRUSTED
 
 
-def test_a_trace_stays_in_the_database_that_its_shards_have_left(databases, tmp_path):
-    """A node that has not followed them yet asks that one, and so may a backup."""
+def test_a_trace_that_shards_have_left_behind_counts_while_their_leases_may_run(databases):
+    """A node that has not followed them yet asks that database."""
     databases.order("move", "brief", "--to", "second")
     subscribe(databases.first)
-    databases.cut_over_as_older_tool()
-    databases.order("move", "brief", "--rollback")
-    databases.postgres.sql("DELETE FROM shardbus.carried", databases.first)
-    databases.take("restore", tmp_path)
-    assert notices(databases.first) == DOUBTED
+    databases.take("move some", None)
+    databases.postgres.sql(f"UPDATE shardbus.away SET ticket = 1, quiet_ms = {2 ** 60}",
+                           databases.second)
+    assert set(notices(databases.first)) == set(DOUBTED)
 
 
 @pytest.mark.parametrize("lost", ["first", "second"])

@@ -13,16 +13,20 @@ namespace shardbus::store::test {
 namespace {
 
 std::uint64_t raise_floor(const Caller& node, const std::string& type, std::uint64_t at_least = 0) {
-  Pending<RaisedFloor> pending;
+  Pending<std::uint64_t> pending;
   dynamic_cast<EpochFloor&>(*node.store).raise_epoch_floor(type, at_least, pending.done());
-  return pending.get().epoch;
+  return pending.get();
 }
 
 std::uint64_t custody_in(const std::string& url) {
   const Caller node{open_url(url)};
-  Pending<std::uint64_t> pending;
+  Pending<Custody> pending;
   dynamic_cast<EpochFloor&>(*node.store).read_custody(pending.done());
-  return pending.get();
+  return pending.get().number;
+}
+
+std::uint64_t number_of(std::string_view receipt, const Holder& holder) {
+  return custody_of(receipt, holder).number;
 }
 
 class Floors : public testing::TestWithParam<std::string> {
@@ -88,40 +92,61 @@ TEST_P(StoredFloors, RestoresKeepTheCustodyNumber) {
 class Receipts : public testing::Test {
  public:
   const Holder original{"a", "shop"}, copy{"b", "shop"}, further{"c", "shop"};
-  const std::uint64_t custody = custody_of("", original);
+  const std::uint64_t custody = number_of("", original);
   const std::string archived = receipt_for_archive("", original, 100);
 };
 
 TEST_F(Receipts, AnOlderToolThatCopiesOneEndsTheCustody) {
-  EXPECT_NE(custody_of(archived, copy), custody);
-  EXPECT_NE(custody_of(receipt_from_archive(archived, 200, further), further), custody);
+  EXPECT_NE(number_of(archived, copy), custody);
+  EXPECT_NE(number_of(receipt_from_archive(archived, 200, further), further), custody);
   const std::string later = receipt_for_archive(archived, copy, 200);
-  EXPECT_NE(custody_of(receipt_from_archive(later, 200, further), further), custody);
+  EXPECT_NE(number_of(receipt_from_archive(later, 200, further), further), custody);
 }
 
 TEST_F(Receipts, AnOlderToolThatBringsTheClusterBackEndsTheCustody) {
-  EXPECT_NE(custody_of(receipt_from_archive(archived, 100, copy), original), custody);
-  EXPECT_NE(custody_of(archived, {original.identity, "other"}), custody);
+  EXPECT_NE(number_of(receipt_from_archive(archived, 100, copy), original), custody);
+  EXPECT_NE(number_of(archived, {original.identity, "other"}), custody);
 }
 
 TEST_F(Receipts, AnOlderToolThatChangesTheDirectoryEndsTheCustody) {
   const std::string restored = receipt_from_archive(archived, 100, copy);
-  EXPECT_EQ(custody_of(restored, copy), custody);
-  EXPECT_NE(custody_of(restored, {copy.identity, "shop", 1}), custody);
-  EXPECT_NE(custody_of("", {original.identity, "shop", 1}), custody);
+  EXPECT_EQ(number_of(restored, copy), custody);
+  EXPECT_NE(number_of(restored, {copy.identity, "shop", 1}), custody);
+  EXPECT_NE(number_of("", {original.identity, "shop", 1}), custody);
 }
 
 TEST_F(Receipts, OneFromAnArchiveStillHoldsInItsOwnDatabase) {
   const std::string cloned = hand_over("", original, copy);
-  EXPECT_EQ(custody_of(receipt_for_archive(cloned, copy, 200), copy), custody);
+  EXPECT_EQ(number_of(receipt_for_archive(cloned, copy, 200), copy), custody);
 }
 
-TEST_F(Receipts, OnlyAWholeOneOfFormat1Counts) {
-  const std::uint64_t own = custody_of("", copy);
+TEST_F(Receipts, LapsesOnlyGrowOnTheWayThroughCopies) {
+  Lapses first, second;
+  first.raise("room", 5);
+  first.raise("desk", 9);
+  second.raise("room", 6);
+  second.raise("desk", 2);
+  const std::string restored =
+      receipt_from_archive(receipt_for_archive("", original, 100, first), 100, copy);
+  const std::string later =
+      receipt_for_archive(hand_over(restored, copy, further), further, 200, second);
+  EXPECT_EQ(number_of(later, further), custody);
+  const Lapses lapses = lapses_of_archive(later, 200).value_or(Lapses());
+  EXPECT_EQ(lapses.of("room"), 6);
+  EXPECT_EQ(lapses.of("desk"), 9);
+  EXPECT_EQ(lapses.of("hall"), 0);
+  EXPECT_FALSE(lapses_of_archive(later, 300)) << "an older tool has copied it";
+}
+
+TEST_F(Receipts, OnlyAWholeOneOfAKnownFormatCounts) {
+  const std::uint64_t own = number_of("", copy);
   const std::string holder = std::to_string(own);
-  EXPECT_EQ(custody_of("1 7 " + holder + " -1", copy), 7);
-  for (const std::string& text : {"2 7 " + holder + " -1", "1 7 " + holder, "1 x " + holder + " 0"})
-    EXPECT_EQ(custody_of(text, copy), own) << text;
+  EXPECT_EQ(number_of("1 7 " + holder + " -1", copy), 7);
+  EXPECT_EQ(number_of("2 7 " + holder + " -1 1 8 9", copy), 7);
+  for (const std::string& text :
+       {"3 7 " + holder + " -1", "2 7 " + holder + " -1", "2 7 " + holder + " -1 2 8 9",
+        "2 7 " + holder + " -1 1 8", "1 7 " + holder, "1 x " + holder + " 0"})
+    EXPECT_EQ(number_of(text, copy), own) << text;
 }
 
 }  // namespace

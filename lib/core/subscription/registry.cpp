@@ -8,7 +8,7 @@
 namespace shardbus::subscription {
 namespace {
 
-constexpr std::uint32_t kRequiredElements = 14, kStartElements = 17, kSubscriptionElements = 19;
+constexpr std::uint32_t kRequiredElements = 14, kStartElements = 17, kSubscriptionElements = 18;
 
 std::map<std::uint64_t, std::uint64_t> read_by_database(wire::Cursor& in) {
   std::map<std::uint64_t, std::uint64_t> values;
@@ -47,9 +47,8 @@ void read_subscription(wire::Cursor& in, Subscription& one) {
   one.confirmed = elements > kRequiredElements && in.boolean();
   one.has_origins = elements > kRequiredElements + 1 && in.uint(2) == 1;
   if (elements >= kStartElements && !in.take_nil()) one.start = in.uint(UINT64_MAX);
-  if (elements > kStartElements && !in.take_nil()) one.custody = in.uint(UINT64_MAX);
   if (elements < kSubscriptionElements) return;
-  one.older_moves = read_by_database(in);
+  if (!in.take_nil()) one.custody = in.uint(UINT64_MAX);
   in.skip(elements - kSubscriptionElements);
 }
 
@@ -73,7 +72,6 @@ void write_subscription(wire::Writer& out, const Subscription& one) {
   out.uint(one.has_origins ? 1 : 0);
   one.start ? out.uint(*one.start) : out.nil();
   one.custody ? out.uint(*one.custody) : out.nil();
-  write_by_database(out, one.older_moves);
 }
 
 bool knows_all(const std::vector<DatabaseServer>& servers) {

@@ -14,17 +14,11 @@ struct Subscription {
   // For logs.
   [[nodiscard]] std::string label() const { return "receiver=" + receiver + " source=" + source; }
   [[nodiscard]] bool is_sweeping() const { return sweep_from && !paused && !removed; }
-  // Whether a lease with that epoch was granted after the start.
+  // Whether a lease with that epoch was granted after the start. It also judges a lapse.
   [[nodiscard]] bool precedes(std::uint64_t granted) const { return start && *start < granted; }
   // Whether a lease from after the start may have a lower epoch all the same.
-  [[nodiscard]] bool has_lost_floor(std::uint64_t present_custody) const {
-    return start && custody && *custody != present_custody;
-  }
-  // Likewise, by the digest of a database that has granted a lease of the source. Traces vanish
-  // only with the rows that they concern, so 0 is always safe.
-  [[nodiscard]] bool has_lost_floor_in(std::uint32_t database, std::uint64_t digest) const {
-    const auto earlier = older_moves.find(database);
-    return start && digest != 0 && (earlier == older_moves.end() || digest != earlier->second);
+  [[nodiscard]] bool has_lost_floor(const Custody& present) const {
+    return (start && custody && *custody != present.number) || precedes(present.lapses.of(source));
   }
   void begin_sweep();
   void end_sweep();
@@ -56,7 +50,6 @@ struct Subscription {
   // keeps it, because no new one could be taken beside a member before 0.4.0.
   std::optional<std::uint64_t> start{};
   std::optional<std::uint64_t> custody{};  // just before that; see EpochFloor
-  OlderMoves older_moves{};                // likewise
 };
 
 // A removed subscription keeps its place and generation. So if it is declared again, its receivers

@@ -36,7 +36,6 @@ void Unlisted::declare_lost(Registry& registry) const {
     added.paused = one.paused;
     added.start = one.start;
     added.custody = one.custody;
-    added.older_moves = one.older_moves;
   }
 }
 

@@ -199,7 +199,7 @@ struct DurableShard {
   bool knows_releases = false;         // under this lease; see DurableRuntime::check_releases
   std::uint64_t awaited_read = 0;      // for that
   std::uint64_t awaited_registry = 0;  // likewise for SubscriptionPort::may_serve
-  std::uint64_t awaited_digest = 0;    // and for its digest of older moves
+  std::uint64_t awaited_lapse = 0;     // and for the lapse of its type
   bool wanted = false;
   bool acquiring = false;
   bool releasing = false;

@@ -70,7 +70,7 @@ void Leases::on_released(DurableShard& shard) {
   --held_;
   --calling_[shard.database].held;
   shard.following = shard.passed_over = shard.knows_releases = false;
-  shard.epoch = shard.awaited_read = shard.awaited_registry = shard.awaited_digest = 0;
+  shard.epoch = shard.awaited_read = shard.awaited_registry = shard.awaited_lapse = 0;
   shard.releasing = false;
   shard.sent = nullptr;
   shard.entities.progress.awaited_lease = kNever;

@@ -24,7 +24,6 @@ struct Confirmations::Attempt {
   Status obstacle{Errc::not_ready, "the store or a member is slow to answer; try again"};
   std::uint32_t setbacks = 0;
   std::uint64_t custody = 0;  // before the floor was raised
-  OlderMoves older_moves{};
   bool busy = false;
   bool is_marked = false;  // by all members, while the registry is damaged
   LeaseCensus census{};
@@ -185,14 +184,13 @@ void Confirmations::take_census(const AttemptPtr& attempt, const Subscription& s
 
 // A release that does not know the subscription can only write under a later lease.
 void Confirmations::take_start(const AttemptPtr& attempt) {
-  attempt->custody = keeper_.custody();
-  auto raised = [this, attempt](const Result<RaisedFloor>& floor) {
+  attempt->custody = keeper_.custody().number;
+  auto raised = [this, attempt](const Result<std::uint64_t>& floor) {
     if (!floor) return end_round(*attempt, floor.error());
-    attempt->older_moves = floor->older_moves;
-    confirm(attempt, floor->epoch);
+    confirm(attempt, *floor);
   };
   dynamic_cast<EpochFloor&>(parts_.link.store())
-      .raise_epoch_floor(attempt->key.second, 0,
+      .raise_epoch_floor(attempt->key.second, keeper_.custody().lapses.of(attempt->key.second),
                          parts_.link.completions()->into_pass(std::move(raised)));
 }
 
@@ -206,7 +204,6 @@ void Confirmations::confirm(const AttemptPtr& attempt, std::optional<std::uint64
     if (one->start || !start) return Status();
     one->start = start;
     one->custody = attempt->custody;
-    one->older_moves = attempt->older_moves;
     // Its sources have had no origins so far, and those with a mark get one only in a sweep.
     if (one->spec.after == SubscriptionSpec::After::zero) one->begin_sweep();
     return Status();

@@ -1,13 +1,6 @@
 #include "runtime/subscriptions/move_check.hpp"
 
 namespace shardbus::subscription {
-namespace {
-
-bool has_same_start(const Subscription& one, const Subscription& other) {
-  return one.start == other.start && one.older_moves == other.older_moves;
-}
-
-}  // namespace
 
 bool MoveCheck::has_checked(DurableShard& shard) {
   const auto has_start = [&](const Subscription& one) {
@@ -16,10 +9,10 @@ bool MoveCheck::has_checked(DurableShard& shard) {
   if (parts_.link.databases() == nullptr || (std::ranges::none_of(registry_.all(), has_start) &&
                                              std::ranges::none_of(unlisted_.all(), has_start)))
     return true;
-  if (shard.awaited_digest == 0) shard.awaited_digest = begun_ + 1;
+  if (shard.awaited_lapse == 0) shard.awaited_lapse = begun_ + 1;
   const Place place{shard.type(), shard.database};
   const Calls& calls = calls_[place];
-  if (calls.succeeded >= shard.awaited_digest) return true;
+  if (calls.succeeded >= shard.awaited_lapse) return true;
   if (!calls.is_open && !calls.has_failed) ask(place);
   return false;
 }
@@ -29,9 +22,9 @@ void MoveCheck::before_adopting(const Registry& next) const {
   if (parts_.link.databases() == nullptr) return;
   for (const Subscription& one : next.all()) {
     const Subscription* const known = registry_.find(one.receiver, one.source);
-    if (!one.start || (known != nullptr && has_same_start(*known, one))) continue;
+    if (!one.start || (known != nullptr && known->start == one.start)) continue;
     for (DurableShard* const shard : parts_.source_shards(one.source)) {
-      shard->awaited_digest = 0;
+      shard->awaited_lapse = 0;
       shard->knows_releases = false;  // so that it asks again
     }
   }
@@ -40,7 +33,7 @@ void MoveCheck::before_adopting(const Registry& next) const {
 bool MoveCheck::has_lost_floor(const Subscription& one) const {
   if (lost_.empty()) return false;
   const auto found = lost_.find({one.receiver, one.source});
-  return found != lost_.end() && has_same_start(found->second, one);
+  return found != lost_.end() && found->second == one.start;
 }
 
 void MoveCheck::step() {
@@ -53,7 +46,9 @@ void MoveCheck::step() {
 void MoveCheck::ask(const Place& place) {
   calls_[place].is_open = true;
   ++open_calls_;
-  auto answered = [this, place, number = ++begun_](const Result<std::uint64_t>& result) {
+  // A later start dates the traces that this call may still find.
+  auto answered = [this, place, number = ++begun_,
+                   asked = with_starts(place.first)](const Result<std::uint64_t>& result) {
     Calls& calls = calls_[place];
     calls.is_open = false;
     --open_calls_;
@@ -63,20 +58,21 @@ void MoveCheck::ask(const Place& place) {
       return;
     }
     calls.succeeded = number;
-    on_answer(place, *result);
+    for (const Subscription& one : asked) {
+      if (one.precedes(*result)) lost_[{one.receiver, one.source}] = one.start;
+    }
     parts_.entities.table.unpause(runtime::Pause::no_store);
   };
   dynamic_cast<EpochFloor&>(*parts_.link.database(place.second))
-      .digest_older_moves(place.first, parts_.link.then(place.second, std::move(answered)));
+      .read_lapse(place.first, parts_.link.then(place.second, std::move(answered)));
 }
 
-void MoveCheck::on_answer(const Place& place, std::uint64_t digest) {
-  const auto check = [&](const Subscription& one) {
-    if (one.source == place.first && one.has_lost_floor_in(place.second, digest))
-      lost_.insert_or_assign({one.receiver, one.source}, one);
-  };
-  std::ranges::for_each(unlisted_.all(), check);
-  std::ranges::for_each(registry_.all(), check);
+std::vector<Subscription> MoveCheck::with_starts(const std::string& source) const {
+  std::vector<Subscription> found;
+  const auto has_start = [&](const Subscription& one) { return one.start && one.source == source; };
+  std::ranges::copy_if(unlisted_.all(), std::back_inserter(found), has_start);
+  std::ranges::copy_if(registry_.all(), std::back_inserter(found), has_start);
+  return found;
 }
 
 }  // namespace shardbus::subscription

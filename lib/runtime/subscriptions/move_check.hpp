@@ -32,7 +32,7 @@ class MoveCheck {
   };
 
   void ask(const Place& place);
-  void on_answer(const Place& place, std::uint64_t digest);
+  [[nodiscard]] std::vector<Subscription> with_starts(const std::string& source) const;
 
   const Parts& parts_;
   const Registry& registry_;
@@ -40,8 +40,8 @@ class MoveCheck {
   std::map<Place, Calls> calls_;
   std::uint64_t begun_ = 0, open_calls_ = 0;
   Time retry_at_ = kNever;
-  // As they were then, by receiver and source, because a later start is not affected.
-  std::map<std::pair<std::string, std::string>, Subscription> lost_;
+  // The starts, by receiver and source, because a later one is not affected.
+  std::map<std::pair<std::string, std::string>, std::optional<std::uint64_t>> lost_;
 };
 
 }  // namespace shardbus::subscription

@@ -250,7 +250,7 @@ void RegistryKeeper::read_custody(
   const bool was_used = !registry_.all().empty() || !unlisted_.all().empty();
   if (!loaded || (loaded->at(0).revision == 0 && !was_used)) return done(loaded);
   reads_custody_ = true;
-  auto read = [this, loaded, done](const Result<std::uint64_t>& custody) {
+  auto read = [this, loaded, done](const Result<Custody>& custody) {
     reads_custody_ = false;
     if (!custody) return done(custody.error());
     custody_ = *custody;

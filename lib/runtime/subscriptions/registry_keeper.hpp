@@ -50,7 +50,7 @@ class RegistryKeeper {
     return one.has_origins && !registry_.has_diverged(servers_);
   }
   // See EpochFloor. It is as of the last read that found a subscription.
-  [[nodiscard]] std::uint64_t custody() const { return custody_; }
+  [[nodiscard]] const Custody& custody() const { return custody_; }
   // Whether a lease from after its start may have a lower epoch all the same.
   [[nodiscard]] bool doubts_floor(const Subscription& one) const {
     return one.has_lost_floor(custody_) || moves_.has_lost_floor(one);
@@ -130,7 +130,7 @@ class RegistryKeeper {
   Registry registry_;
   Unlisted unlisted_;
   std::uint64_t revision_ = 0, changes_ = 0;
-  std::uint64_t custody_ = 0;
+  Custody custody_;
   MoveCheck moves_{parts_, registry_, unlisted_};
   bool reads_custody_ = false;
   mutable std::set<std::uint32_t> reported_floors_;  // by the numbers of their subscriptions

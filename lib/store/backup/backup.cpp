@@ -6,6 +6,7 @@
 #include "store/backup/retention.hpp"
 #include "store/custody.hpp"
 #include "store/databases/routed.hpp"
+#include "store/older_moves.hpp"
 
 namespace shardbus::store::backup {
 namespace {
@@ -30,18 +31,37 @@ Layouts read_layouts(const Snapshot& snapshot, const std::string& cluster) {
   return layouts;
 }
 
-// Only subscriptions need one. An archive has no traces of older moves, so it cannot vouch for a
-// cluster that has any.
-void add_receipt(const Snapshot& snapshot, const StoreOptions& options, const std::string& cluster,
-                 Layouts& layouts) {
+// An archive has no traces, so it dates them as a start would. Only a cluster with a directory can
+// have any, and its databases are all PostgreSQL.
+Lapses read_lapses(const Snapshot& snapshot, const Layouts& layouts) {
+  Lapses lapses;
+  if (snapshot.whereabouts.version == 0) return lapses;
+  const auto reader = [&snapshot](std::size_t index) -> OlderMoveReader& {
+    return dynamic_cast<OlderMoveReader&>(*snapshot.parts[index].database);
+  };
+  const std::uint64_t floor = reader(0).epoch_floor();
+  for (const auto& [type, layout] : layouts) {
+    const auto listed = snapshot.whereabouts.homes.find(type);
+    const std::vector<std::uint32_t> homes =
+        listed == snapshot.whereabouts.homes.end() ? std::vector{0U} : listed->second;
+    for (const std::uint32_t home : std::set(homes.begin(), homes.end())) {
+      const OlderMoves moves = reader(home).older_moves(type, home != 0, roots_in(homes, home));
+      lapses.raise(type, moves.lapse_at(floor));
+    }
+  }
+  return lapses;
+}
+
+// Only subscriptions need one.
+void add_receipt(const Snapshot& snapshot, const std::string& cluster, Layouts& layouts) {
   if (!layouts.contains(kRegistryType)) return;
-  if (snapshot.whereabouts.version != 0 && databases::has_older_moves(options, cluster)) return;
+  const Lapses lapses = read_lapses(snapshot, layouts);
   const SnapshotPart& first = snapshot.parts.front();
   std::string& receipt = layouts[kReceiptType];
   receipt = receipt_for_archive(
       receipt,
       {first.database->describe().identity, cluster, snapshot.whereabouts.older_tool_version},
-      first.time_ms);
+      first.time_ms, lapses);
 }
 
 bool has_views(const Snapshot& snapshot, const Layouts& layouts) {
@@ -110,7 +130,7 @@ BackupInfo write_backup(const StoreOptions& options, const std::string& cluster,
                         const Locate& locate, BlockWriter& file) {
   const Snapshot snapshot = take_snapshot(options, cluster, locate);
   Layouts layouts = read_layouts(snapshot, cluster);
-  add_receipt(snapshot, options, cluster, layouts);
+  add_receipt(snapshot, cluster, layouts);
   BackupInfo info{.cluster = cluster, .time_ms = snapshot.parts.front().time_ms};
   for (const SnapshotPart& part : snapshot.parts)
     info.databases.push_back(part.database->describe().location);

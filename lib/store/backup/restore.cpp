@@ -102,14 +102,16 @@ bool belongs_to(const Directory& directory, std::uint32_t number, const Row& row
 
 }  // namespace
 
-bool load_share(BlockReader& file, const BackupInfo& verified, const Directory& directory,
-                std::uint32_t number, RowDatabase& target) {
+std::optional<Lapses> load_share(BlockReader& file, const BackupInfo& verified,
+                                 const Directory& directory, std::uint32_t number,
+                                 RowDatabase& target) {
   const std::int64_t age_ms = target.begin_write() - std::max<std::int64_t>(verified.time_ms, 0);
-  bool has_subscriptions = false, has_receipt = false;
+  bool has_subscriptions = false;
+  std::optional<Lapses> lapses;
   const auto write = [&](Row row) {
     has_subscriptions |= row.type == kRegistryType;
     if (row.table == Table::types && row.type == kReceiptType)
-      has_receipt = is_for_archive(row.texts[0], verified.time_ms);
+      lapses = lapses_of_archive(row.texts[0], verified.time_ms);
     if (!belongs_to(directory, number, row)) return;
     // A receiver elsewhere has gone on forgetting operation ids, so its messages must age too.
     if (row.table != Table::outbox || directory.home_of(row.texts[1], row.texts[2]) == number)
@@ -124,7 +126,7 @@ bool load_share(BlockReader& file, const BackupInfo& verified, const Directory& 
   }
   load_rows(file, verified, age_ms, write);
   target.commit();
-  return has_subscriptions && !has_receipt;
+  return has_subscriptions ? lapses : Lapses();
 }
 
 }  // namespace shardbus::store::backup

@@ -10,6 +10,8 @@
 namespace shardbus::store::databases {
 namespace {
 
+using postgresql::sql_array_of;
+
 // Nodes report twice a second while a move is unfinished.
 constexpr const char* kAbsentOwnerSql = R"(
   SELECT o FROM unnest($2::text::bigint[]) o WHERE NOT EXISTS (
@@ -65,20 +67,9 @@ constexpr const char* kDepartSql = R"(
   FROM shardbus.leases WHERE type = $1)
   FROM unnest($2::text::bigint[]) root)";
 
-template <class Numbers>
-std::string sql_array_of(const Numbers& numbers) {
-  std::string text;
-  for (const auto number : numbers) text += (text.empty() ? "" : ",") + std::to_string(number);
-  return "{" + text + "}";
-}
-
-std::uint64_t new_ticket(Side& source, const std::string& roots, bool is_added) {
-  const bool is_traceless =
-      postgresql::digest_older_moves(source.db, source.type, is_added) == 0 &&
-      (!is_added || postgresql::has_vouched_for(source.db, source.type, roots));
+std::uint64_t new_ticket() {
   std::random_device random;
-  return (std::uint64_t{random()} << 30U ^ random()) | 1U |
-         (is_traceless ? postgresql::kTracelessTicket : 0);
+  return (std::uint64_t{random()} << 30U ^ random()) | 1U | postgresql::kTracelessTicket;
 }
 
 void pin_layout(Connection& db, const std::string& cluster, const std::string& type,
@@ -138,12 +129,25 @@ CutOver::CutOver(Fleet& fleet, const Leg& leg)
       roots_(sql_array_of(leg.roots)),
       source_(fleet.at(leg.from), pinned_type(fleet, leg, leg.from)),
       target_(fleet.at(leg.to), pinned_type(fleet, leg, leg.to)),
-      ticket_(new_ticket(source_, roots_, leg.from != 0)) {
+      ticket_(new_ticket()) {
+  carry_lapse();
   target_.db.query(
       "INSERT INTO shardbus.away SELECT $1::bigint, root, $3::bigint, $4::bigint, true, true, 0 "
       "FROM unnest($2::text::bigint[]) root ON CONFLICT (type, root) DO UPDATE "
       "SET database = $3, ticket = $4, arriving = true, kept = true",
       {target_.type, roots_, leg.from, ticket_});
+}
+
+// It precedes the ticket, which hides the traces. These shards get no new ones, as other tools are
+// locked out.
+void CutOver::carry_lapse() {
+  const auto read = [this] {
+    return postgresql::read_older_moves(source_.db, source_.type, leg_.from != 0,
+                                        {leg_.roots.begin(), leg_.roots.end()});
+  };
+  const OlderMoves moves = read();
+  postgresql::date_older_moves(source_.db, moves, postgresql::read_epoch_floor(fleet_.at(0)));
+  postgresql::raise_lapse(target_.db, target_.type, read().lapse);
 }
 
 void CutOver::await_nodes(const std::function<void()>& meanwhile) {

@@ -57,12 +57,13 @@ void Replacement::refuse_other_shards(const Directory& directory, std::uint32_t 
   }
 }
 
-void Replacement::publish(DirectoryRecord directory, std::uint32_t number, bool has_older_moves) {
+void Replacement::publish(DirectoryRecord directory, std::uint32_t number,
+                          const std::optional<Lapses>& lapses) {
   Connection& db = link_.db();
   db.call("CALL shardbus.accept_history($1)", {});
   db.script("BEGIN");
   refuse_other_shards(directory, number);
-  postgresql::restore_traces(db, cluster(), has_older_moves);
+  postgresql::restore_older_moves(db, cluster(), lapses);
   number == 0 ? store_directory(db, cluster(), directory) : mark_as_added(db, cluster(), directory);
   // Releases that know no directory must stay out.
   db.query("UPDATE shardbus.meta SET identity = $1::text, version = greatest(version, 2)",

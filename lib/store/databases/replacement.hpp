@@ -1,6 +1,7 @@
 // The database that takes the place of a lost one. Errors are thrown as ResultError.
 #pragma once
 
+#include "base/model/epoch_floor.hpp"
 #include "store/databases/direct_link.hpp"
 
 namespace shardbus::store::databases {
@@ -14,8 +15,9 @@ class Replacement {
   // Creates the schema, sets the mark, and removes what an interrupted restore has loaded.
   void prepare();
   // Once it has its rows, makes it database `number` of the directory, in one transaction.
-  // `has_older_moves` is the result of load_share.
-  void publish(DirectoryRecord directory, std::uint32_t number, bool has_older_moves);
+  // `lapses` is the result of load_share.
+  void publish(DirectoryRecord directory, std::uint32_t number,
+               const std::optional<Lapses>& lapses);
 
  private:
   void require_vacant();

@@ -1,6 +1,4 @@
 // The steps of restore_database, in an order that lets the command be repeated after any of them.
-#include <ranges>
-
 #include "store/backup/archive.hpp"
 #include "store/backup/share.hpp"
 #include "store/databases/pools.hpp"
@@ -9,7 +7,6 @@
 #include "store/databases/settings.hpp"
 #include "store/databases/survivors.hpp"
 #include "store/postgresql/hosts.hpp"
-#include "store/postgresql/older_moves.hpp"
 #include "store/postgresql/schema.hpp"
 #include "store/url.hpp"
 
@@ -97,10 +94,10 @@ class Restoration {
   void fill(Replacement& target, const DriverOptions& options, const DirectoryRecord& directory,
             std::uint32_t number) {
     stage_ = RestoreStage::loading;
-    const bool is_doubtful =
+    const std::optional<Lapses> lapses =
         backup::load_share(file_, info_, directory, number, *open_postgresql_rows(options));
     stage_ = RestoreStage::publishing;
-    target.publish(directory, number, is_doubtful);
+    target.publish(directory, number, lapses);
   }
 
   backup::BlockReader& file_;
@@ -128,19 +125,6 @@ std::uint64_t read_older_tool_version(const StoreOptions& first, const std::stri
   DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
   return DirectLink(options).directory().older_tool_version;
-}
-
-bool has_older_moves(const StoreOptions& first, const std::string& cluster) {
-  DriverOptions options = options_for_first(first, cluster);
-  options.read_only = true;
-  DirectLink link(options);
-  const auto has_them = [&](const Database& added) {
-    return !added.removed() &&
-           postgresql::has_older_moves(DirectLink(options_for(added, options)).db(), cluster, true);
-  };
-  const std::vector<Database> listed = link.directory().databases;
-  return postgresql::has_older_moves(link.db(), cluster, false) ||
-         std::ranges::any_of(listed | std::views::drop(1), has_them);
 }
 
 void restore_settings(const StoreOptions& target, const std::string& cluster,

@@ -1,7 +1,6 @@
 // The entry points of this folder.
 #pragma once
 
-#include "base/model/epoch_floor.hpp"
 #include "base/model/view_index.hpp"
 #include "shardbus/databases.hpp"
 #include "store/drivers.hpp"
@@ -20,9 +19,6 @@ std::string detach(const DriverOptions& options, const std::map<std::string, std
                    milliseconds lease_time);
 // See DirectoryRecord. It is 0 unless the store is PostgreSQL. Throws ResultError.
 std::uint64_t read_older_tool_version(const StoreOptions& first, const std::string& cluster);
-// Whether any database has a trace of one; see postgresql/older_moves.hpp. The cluster must have a
-// directory. Throws ResultError.
-bool has_older_moves(const StoreOptions& first, const std::string& cluster);
 // Gives the target of a whole restore the confinements of `saved`, and the tags and pool size of
 // its first database. Does nothing unless it is PostgreSQL. Throws ResultError.
 void restore_settings(const StoreOptions& target, const std::string& cluster,
@@ -37,6 +33,6 @@ void read_index_in_all(std::shared_ptr<Routing> routing, IndexRead read,
                        Store::Done<IndexEntries> done);
 // See EpochFloor.
 void raise_floor_in_homes(std::shared_ptr<Routing> routing, std::string type,
-                          std::uint64_t at_least, Store::Done<RaisedFloor> done);
+                          std::uint64_t at_least, Store::Done<std::uint64_t> done);
 
 }  // namespace shardbus::store::databases

@@ -294,12 +294,12 @@ class RoutedStore final : public Store,
   }
 
   void raise_epoch_floor(std::string type, std::uint64_t at_least,
-                         Done<RaisedFloor> done) override {
+                         Done<std::uint64_t> done) override {
     raise_floor_in_homes(routing_, std::move(type), at_least, std::move(done));
   }
 
   // The directory is read last, so that a later raise knows the moves that this number covers.
-  void read_custody(Done<std::uint64_t> done) override {
+  void read_custody(Done<Custody> done) override {
     auto read = [routing = routing_, identity = pools().at(0)->describe().identity,
                  done = std::move(done)](const Result<std::string>& receipt) mutable {
       if (!receipt) return done(receipt.error());
@@ -319,8 +319,8 @@ class RoutedStore final : public Store,
         std::move(read));
   }
 
-  void digest_older_moves(std::string type, Done<std::uint64_t> done) override {
-    pools().at(0)->digest_older_moves(std::move(type), std::move(done));
+  void read_lapse(std::string type, Done<std::uint64_t> done) override {
+    pools().at(0)->read_lapse(std::move(type), std::move(done));
   }
 
   void read_backlog(BacklogQuery query, Done<std::vector<BacklogRow>> done) override {

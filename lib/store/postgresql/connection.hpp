@@ -116,4 +116,12 @@ class Connection {
   std::string guard_;  // an SQL expression; empty: none
 };
 
+// As the text of a parameter.
+template <class Numbers>
+std::string sql_array_of(const Numbers& numbers) {
+  std::string text;
+  for (const auto number : numbers) text += (text.empty() ? "" : ",") + std::to_string(number);
+  return "{" + text + "}";
+}
+
 }  // namespace shardbus::store::postgresql

@@ -1,24 +1,26 @@
-// The traces that moves by a tool before 0.4.0 leave beside the moved rows. They commit with the
-// cut-over, so no failover of another database can take them back. "The floor of epochs" in
-// ../README.md has the design. Errors are thrown as ResultError.
+// The traces that moves by a tool before 0.4.0 leave beside the moved rows, and the lapse that
+// replaces them. Traces commit with the cut-over, so no failover of another database can take them
+// back. "The floor of epochs" in ../README.md has the design. Errors are thrown as ResultError.
 #pragma once
 
+#include "base/model/epoch_floor.hpp"
+#include "store/older_moves.hpp"
 #include "store/postgresql/connection.hpp"
 
 namespace shardbus::store::postgresql {
 
-// In the ticket of a cut-over whose source has no such trace. Older tickets are below it.
+// In the ticket of a cut-over by this release, which leaves no trace. Older tickets are below it.
 inline constexpr std::uint64_t kTracelessTicket = std::uint64_t{1} << 62U;
 
-// It is 0 if no family has a trace, and below 2^52. `is_added` is false for the first database.
-std::uint64_t digest_older_moves(Connection& db, std::int64_t type, bool is_added);
-// Whether that is above 0 for any type of the cluster.
-bool has_older_moves(Connection& db, const std::string& cluster, bool is_added);
-// Whether this release has once brought each of the roots, an SQL array, to that added database.
-// Any other gets a trace with its first grant.
-bool has_vouched_for(Connection& db, std::int64_t type, const std::string& roots);
-// For a database that was just restored alone. It vouches for its families, and gives each type a
-// trace if an older tool may have moved the rows.
-void restore_traces(Connection& db, const std::string& cluster, bool has_older_moves);
+// `is_added` is false for the first database. `roots` may name shards whose home it is, which then
+// count even before their first lease or their admission.
+OlderMoves read_older_moves(Connection& db, std::int64_t type, bool is_added,
+                            const std::vector<std::uint32_t>& roots = {});
+// Replaces those traces by `moves.lapse_at(floor)`, unless another process has dated them all.
+void date_older_moves(Connection& db, const OlderMoves& moves, std::uint64_t floor);
+void raise_lapse(Connection& db, std::int64_t type, std::uint64_t lapse);
+// For a database that was just restored alone, with the result of load_share.
+void restore_older_moves(Connection& db, const std::string& cluster,
+                         const std::optional<Lapses>& lapses);
 
 }  // namespace shardbus::store::postgresql

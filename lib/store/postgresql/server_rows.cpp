@@ -1,6 +1,7 @@
 // RowDatabase on a PostgreSQL server.
 #include "store/postgresql/epoch_floor.hpp"
 #include "store/postgresql/hosts.hpp"
+#include "store/postgresql/older_moves.hpp"
 #include "store/postgresql/row_copy.hpp"
 #include "store/postgresql/schema.hpp"
 
@@ -67,7 +68,7 @@ std::string select_pieces_sql(const Selection& selection, std::uint32_t schema, 
          ") AS start FROM (" + whole + ") plain) pieces";
 }
 
-class ServerRows final : public RowDatabase {
+class ServerRows final : public RowDatabase, public OlderMoveReader {
  public:
   explicit ServerRows(DriverOptions options) : options_(std::move(options)) {
     db_.set_grace(kBulkGrace);
@@ -118,6 +119,12 @@ class ServerRows final : public RowDatabase {
       db_.stream(select_pieces_sql(selection, schema_, false), {of}, emit);
     }
   }
+
+  OlderMoves older_moves(const std::string& name, bool is_added,
+                         const std::vector<std::uint32_t>& roots) override {
+    return read_older_moves(db_, type(name), is_added, roots);
+  }
+  std::uint64_t epoch_floor() override { return read_epoch_floor(db_); }
 
   std::int64_t begin_write() override {
     if (options_.read_only) fail(Errc::store_unavailable, "the store was opened read-only");

@@ -114,8 +114,9 @@ class ServerSession final : public Session {
     return highest.u64(0);
   }
 
-  std::uint64_t digest_older_moves(const std::string& name) override {
-    return postgresql::digest_older_moves(*db_, type(name), !options_.identity.empty());
+  std::uint64_t lapse(const std::string& name) override {
+    const OlderMoves moves = read_older_moves(*db_, type(name), !options_.identity.empty());
+    return moves.has_traces() ? kUndatedLapse : moves.lapse;
   }
 
   Outcome repartition(const Partition& next, const std::vector<std::uint32_t>& shards) override {

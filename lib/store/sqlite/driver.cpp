@@ -101,7 +101,7 @@ class FileSession final : public Session {
     return std::max(highest, at_least);
   }
 
-  std::uint64_t custody() override {
+  Custody custody() override {
     Tables tables = reading(reader_);
     return custody_of(tables.type(kReceiptType).layout, {identity_, options_.cluster});
   }

@@ -76,25 +76,27 @@ TEST_F(SubscriptionOrigins, OnlyAnEpochAboveTheStartIsLater) {
   EXPECT_TRUE(own().precedes(6));
 }
 
-TEST_F(SubscriptionOrigins, OnlyAnotherDigestOfOlderMovesLosesTheFloor) {
-  declare({}).older_moves = {{2, 7}};
-  EXPECT_FALSE(own().has_lost_floor_in(2, 9)) << "it has no start yet";
+TEST_F(SubscriptionOrigins, OnlyALapseOfItsSourceAboveTheStartLosesTheFloor) {
+  Custody custody{7};
+  custody.lapses.raise(declare({}).source, 5);
+  custody.lapses.raise(own().receiver, 9);
+  own().custody = 7;
+  EXPECT_FALSE(own().has_lost_floor(custody)) << "it has no start yet";
   own().start = 5;
-  EXPECT_FALSE(own().has_lost_floor_in(2, 7));
-  EXPECT_FALSE(own().has_lost_floor_in(1, 0));
-  EXPECT_FALSE(own().has_lost_floor_in(2, 0)) << "it was restored from before any start";
-  EXPECT_TRUE(own().has_lost_floor_in(2, 9));
-  EXPECT_TRUE(own().has_lost_floor_in(1, 7));
+  EXPECT_FALSE(own().has_lost_floor(custody));
+  EXPECT_TRUE(own().has_lost_floor({8}));
+  own().start = 4;
+  EXPECT_TRUE(own().has_lost_floor(custody));
 }
 
 TEST_F(SubscriptionOrigins, ALostSubscriptionKeepsItsStart) {
   declare({}).start = 5U;
-  own().older_moves = {{2, 7}};
+  own().custody = 7;
   Unlisted unlisted;
   unlisted.on_read(std::exchange(registry_, {}), Registry());
   unlisted.declare_lost(registry_);
   EXPECT_EQ(own().start, 5U);
-  EXPECT_EQ(own().older_moves, (OlderMoves{{2, 7}}));
+  EXPECT_EQ(own().custody, 7U);
 }
 
 }  // namespace
