@@ -26,6 +26,10 @@ class Wide(Posts):
     pass
 
 
+def in_full(*values):
+    return [pytest.param(value, marks=pytest.mark.full) for value in values]
+
+
 @contextlib.contextmanager
 def running(url, *hosted):
     with Cluster(*PATIENT, "--store", url) as cluster:
@@ -186,8 +190,8 @@ def test_a_failover_ends_it_only_if_it_hides_an_older_move(databases, tmp_path, 
     assert notices(databases.first) == (DOUBTED if forgotten else TRUSTED)
 
 
-@pytest.mark.parametrize("step", ["nothing", "detach", "restore", "restore first", "restore second",
-                                  "remove second", "move some"])
+@pytest.mark.parametrize("step", ["nothing", "restore", "restore second", "move some",
+                                  *in_full("detach", "restore first", "remove second")])
 def test_an_older_move_before_the_start_does_not_end_it(databases, tmp_path, step):
     databases.move_as_older_tool()
     subscribe(databases.first)
@@ -196,7 +200,8 @@ def test_an_older_move_before_the_start_does_not_end_it(databases, tmp_path, ste
     assert notices(databases.first) == TRUSTED
 
 
-@pytest.mark.parametrize("step", ["nothing", "restore", "restore second", "remove second"])
+@pytest.mark.parametrize("step", ["restore", "restore second", "move some",
+                                  *in_full("nothing", "remove second")])
 def test_an_older_move_between_two_starts_ends_it_only_for_the_first(databases, tmp_path, step):
     """The step `restore` wrote the fixture lapses-1.sbb."""
     databases.move_as_older_tool()
@@ -241,14 +246,28 @@ def test_a_database_from_an_archive_without_a_receipt_ends_it_only_for_earlier_s
     assert notices_of_both(databases.first) == (DOUBTED, TRUSTED)
 
 
-def test_a_restore_keeps_the_floor_above_a_start_that_no_lease_has_reached(databases, tmp_path):
+def test_a_restore_keeps_the_floor_above_a_start_that_the_source_never_reached(databases, tmp_path):
     """Another cluster in the same database may have raised the floor that far."""
+    sql = databases.postgres.sql
     databases.move_as_older_tool()
-    databases.postgres.sql(f"UPDATE shardbus.history SET epoch_floor = {2 ** 50}", databases.first)
+    sql(f"UPDATE shardbus.history SET epoch_floor = {2 ** 50}", databases.first)
     subscribe(databases.first)
+    ((lapse,),) = sql("SELECT first_epoch FROM shardbus.carried WHERE shard = -2", databases.second)
     databases.take("restore", tmp_path)
-    assert databases.postgres.sql(f"SELECT epoch_floor > {2 ** 50} FROM shardbus.history",
-                                  databases.first) == [["t"]]
+    ((floor,),) = sql("SELECT epoch_floor FROM shardbus.history", databases.first)
+    assert 2 ** 50 < int(lapse) < int(floor)
+
+
+def test_subscriptions_that_start_together_are_all_trusted(databases):
+    many = [archive(f"late{number}", "brief", after="now", to="all", on_notice="note")
+            for number in range(8)]
+    databases.move_as_older_tool()
+    with running(databases.first, *many):
+        pass
+    with running(databases.first, Brief, *many) as node:
+        for number in range(8):
+            operate(node, "wait", f"late{number}", "brief")
+            assert kept(node, f"late{number}", "all") == TRUSTED
 
 
 def test_an_older_move_of_another_type_does_not_end_it_in_an_archive(databases, tmp_path):
@@ -281,7 +300,7 @@ def test_traces_that_shards_have_left_behind_do_not_count_when_others_arrive(dat
     assert notices(databases.first) == TRUSTED
 
 
-def test_a_start_during_an_unfinished_move_after_an_older_one_is_trusted(databases):
+def test_a_start_is_as_high_as_the_lapse_of_an_unfinished_move(databases):
     databases.move_as_older_tool()
     sql = databases.postgres.sql
     sql("ALTER TABLE shardbus.away ADD CONSTRAINT stays CHECK (root < 0)", databases.second)
@@ -293,6 +312,7 @@ def test_a_start_during_an_unfinished_move_after_an_older_one_is_trusted(databas
     assert notices(databases.first) == TRUSTED
 
 
+@pytest.mark.full
 def test_many_sources_and_shards_in_two_databases_tell_both_starts_apart(postgres, monkeypatch,
                                                                         tmp_path):
     monkeypatch.setenv("PGPASSWORD", postgres.password)

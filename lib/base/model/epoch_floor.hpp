@@ -8,9 +8,9 @@
 
 namespace shardbus {
 
-// A type's lapse is an epoch. A tool before 0.4.0 may have lost each raise of the type's floor that
-// gave a lower one, and no other. It is 0 if no such tool has moved the type, and this until one of
-// its moves has been dated.
+// A type's lapse is an epoch. If a raise of the type's floor gave a lower one, a tool before 0.4.0
+// may have moved the rows since, and lost that floor. It is 0 if there is no sign of such a move.
+// This value stands for a move that has not been dated, which may have followed any raise.
 inline constexpr std::uint64_t kUndatedLapse = UINT64_MAX;
 
 // By the hash of the type's name. Those that are 0 are left out.

@@ -7,7 +7,9 @@ namespace {
 // in a row with the negative number of the type, whose shard -2 has the lapse as `first_epoch`.
 // A family that was never leased comes without any of these rows.
 constexpr const char* kReadSql = R"(
-  WITH traces AS (
+  SELECT (SELECT first_epoch FROM shardbus.carried WHERE (type, shard) = (-$1::bigint, -2)),
+         array_agg(family ORDER BY family)::text, array_agg(total ORDER BY family)::text
+  FROM (
     SELECT family, coalesce(sum(epoch) FILTER (WHERE NOT cancels), 0) AS total FROM (
       SELECT shard % 65536, last_epoch, type < 0 FROM shardbus.carried
       WHERE type IN ($1::bigint, -$1::bigint)
@@ -19,10 +21,7 @@ constexpr const char* kReadSql = R"(
       SELECT FROM shardbus.away WHERE (type, root) = ($1, family) AND root >= 0
       AND (ticket >= $4::bigint OR CASE WHEN arriving THEN root <> ALL ($3::text::bigint[])
                                         ELSE quiet_ms < shardbus.now_ms() END))
-    GROUP BY family HAVING sum(epoch) <> 0 OR NOT bool_or(cancels))
-  SELECT (SELECT first_epoch FROM shardbus.carried WHERE (type, shard) = (-$1, -2)),
-         array_agg(family ORDER BY family)::text, array_agg(total ORDER BY family)::text
-  FROM traces)";
+    GROUP BY family HAVING sum(epoch) <> 0 OR NOT bool_or(cancels)) traces)";
 
 // A family with a cancelling row needs a lease, or an older tool could bring it back unnoticed.
 constexpr const char* kAddLeasesSql = R"(
@@ -57,6 +56,7 @@ constexpr const char* kRestoreSql = R"(
 
 OlderMoves read_older_moves(Connection& db, std::int64_t type, bool is_added,
                             const std::vector<std::uint32_t>& roots) {
+  if (type == 0) return {};
   Rows row = db.query(kReadSql, {type, is_added ? 1 : 0, sql_array_of(roots), kTracelessTicket});
   row.next();
   return {type, row.u64(0), row.bytes(1), row.bytes(2)};

@@ -12,8 +12,9 @@ namespace shardbus::store::postgresql {
 // In the ticket of a cut-over by this release, which leaves no trace. Older tickets are below it.
 inline constexpr std::uint64_t kTracelessTicket = std::uint64_t{1} << 62U;
 
-// `is_added` is false for the first database. `roots` may name shards whose home it is, which then
-// count even before their first lease or their admission.
+// `type` is 0 if the database does not know it. `is_added` is false for the first database. `roots`
+// may name shards whose home it is, which then count even before their first lease or their
+// admission.
 OlderMoves read_older_moves(Connection& db, std::int64_t type, bool is_added,
                             const std::vector<std::uint32_t>& roots = {});
 // Replaces those traces by `moves.lapse_at(floor)`, unless another process has dated them all.

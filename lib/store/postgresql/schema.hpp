@@ -7,6 +7,7 @@
 namespace shardbus::store::postgresql {
 
 // The versions of the schema that add these. Nodes need the first, and can do without the others.
+inline constexpr std::uint32_t kFloorVersion = 3;
 inline constexpr std::uint32_t kViewsVersion = 4;
 inline constexpr std::uint32_t kOperationLogVersion = 5;
 inline constexpr std::uint32_t kNewestVersion = 7;

@@ -124,7 +124,9 @@ class ServerRows final : public RowDatabase, public OlderMoveReader {
                          const std::vector<std::uint32_t>& roots) override {
     return read_older_moves(db_, type(name), is_added, roots);
   }
-  std::uint64_t epoch_floor() override { return read_epoch_floor(db_); }
+  std::uint64_t epoch_floor() override {
+    return schema_ < kFloorVersion ? 0 : read_epoch_floor(db_);
+  }
 
   std::int64_t begin_write() override {
     if (options_.read_only) fail(Errc::store_unavailable, "the store was opened read-only");
