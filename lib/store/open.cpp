@@ -232,6 +232,11 @@ Result<std::string> detach_store(
 void store::databases::require_pairings(const StoreOptions& /*first*/,
                                         const std::string& /*cluster*/) {}
 
+store::Directory store::databases::locate_shards(const StoreOptions& /*first*/,
+                                                 const std::string& /*cluster*/) {
+  return {};
+}
+
 std::uint64_t store::databases::read_older_tool_version(const StoreOptions& /*first*/,
                                                         const std::string& /*cluster*/) {
   return 0;

@@ -91,7 +91,11 @@ void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& se
 }
 
 Whereabouts locate_databases(const StoreOptions& options, const std::string& cluster) {
-  const Directory directory = read_directory(options.url, cluster).value();
+  Directory directory = read_directory(options.url, cluster).value();
+  if (!directory.types.empty()) {
+    directory = databases::locate_shards(options, cluster);
+    directory.databases.front().url = options.url;
+  }
   Whereabouts whereabouts{.version = directory.version, .homes = directory.types};
   whereabouts.settings.confined = directory.confined;
   if (directory.version != 0)

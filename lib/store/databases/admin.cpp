@@ -170,15 +170,20 @@ class Admin final : public DatabaseAdmin {
                          : "a move of " + type + " is unfinished; use --resume or --rollback");
     }
     Move move{MovePhase::moving, database_named(directory, to), {}, options.cause, unix_now_ms()};
+    const std::vector<std::uint32_t> listed = homes_of_type(*fleet, type);
+    const std::vector<std::uint32_t> roots = shards.empty() ? roots_below(listed.size()) : shards;
+    for (const std::uint32_t root : roots) {
+      if (root < listed.size()) continue;
+      refuse_command("shard " + std::to_string(root) + " is not among 0 to " +
+                     std::to_string(listed.size() - 1) +
+                     "; a split-off shard moves with its original");
+    }
+    if (directory.types.contains(type)) fleet->follow(type, roots).require_homes();
     const std::vector<std::uint32_t> homes = homes_of_type(*fleet, type);
-    const auto count = static_cast<std::uint32_t>(homes.size());
-    for (std::size_t i = 0; i < (shards.empty() ? count : shards.size()); ++i) {
-      const std::uint32_t root = shards.empty() ? static_cast<std::uint32_t>(i) : shards[i];
-      if (root >= count) {
-        refuse_command("shard " + std::to_string(root) + " is not among 0 to " +
-                       std::to_string(count - 1) + "; a split-off shard moves with its original");
-      }
-      if (homes[root] != move.to) move.from[root] = homes[root];
+    for (const std::uint32_t root : roots) {
+      // The repeat of a forgotten move copies nothing, but its source can then be dropped.
+      const std::uint32_t from = homes[root] != move.to ? homes[root] : listed[root];
+      if (from != move.to) move.from[root] = from;
     }
     if (move.from.empty()) refuse_command("these shards are already in database '" + to + "'");
     for (const std::uint32_t database : databases_of(move)) fleet->at(database);
@@ -203,6 +208,7 @@ class Admin final : public DatabaseAdmin {
     auto fleet = begin(options);
     Move& move = move_on_record(fleet->directory(), type);
     if (move.phase == MovePhase::rolled_back) return;
+    if (move.finished()) fleet->follow(type, roots_of(move)).require_homes();
     fleet->trace(type);
     move.phase = MovePhase::rolling_back;
     // A rollback that cannot begin must not be on record, or the move could never be dropped.
@@ -332,10 +338,13 @@ void Admin::drop(const std::string& type, const MoveOptions& options, const Prog
   const Move move = move_on_record(directory, type);
   if (!move.finished())
     refuse_command("the move of " + type + " is unfinished; use --resume or --rollback first");
+  fleet->follow(type, roots_of(move));
   const std::vector<std::uint32_t> homes = directory.types.at(type);
+  std::set<std::uint32_t> databases = databases_of(move);
+  for (const auto& [root, from] : move.from) databases.insert(homes[root]);
   // Each shard must be where the directory says, before its other copy goes.
   std::map<std::uint32_t, Survey> surveys;
-  for (const std::uint32_t database : databases_of(move))
+  for (const std::uint32_t database : databases)
     surveys[database] = survey(fleet->at(database), fleet->cluster(), type);
   for (const auto& [root, from] : move.from) {
     const Survey& home = surveys.at(homes[root]);
@@ -358,7 +367,7 @@ void Admin::drop(const std::string& type, const MoveOptions& options, const Prog
   if (options.dry_run) return;
   forget_move(*fleet, type);
   fleet->save();
-  copy_directory(*fleet, databases_of(move));
+  copy_directory(*fleet, databases);
 }
 
 }  // namespace

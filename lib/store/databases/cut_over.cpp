@@ -130,12 +130,24 @@ CutOver::CutOver(Fleet& fleet, const Leg& leg)
       source_(fleet.at(leg.from), pinned_type(fleet, leg, leg.from)),
       target_(fleet.at(leg.to), pinned_type(fleet, leg, leg.to)),
       ticket_(new_ticket()) {
+  require_served();
   carry_lapse();
   target_.db.query(
       "INSERT INTO shardbus.away SELECT $1::bigint, root, $3::bigint, $4::bigint, true, true, 0 "
       "FROM unnest($2::text::bigint[]) root ON CONFLICT (type, root) DO UPDATE "
       "SET database = $3, ticket = $4, arriving = true, kept = true",
       {target_.type, roots_, leg.from, ticket_});
+}
+
+// The copy would overwrite the target, which may be the very database that has the shard.
+void CutOver::require_served() {
+  for (const auto& [root, away] : survey(source_.db, fleet_.cluster(), leg_.type).away) {
+    if (!leg_.roots.contains(root)) continue;
+    fail(Errc::store_corrupt,
+         "database '" + fleet_.directory().databases[leg_.from].name + "' does not serve shard " +
+             std::to_string(root) + " of " + leg_.type +
+             "; if it went back in time, drop it and use `store restore --database`");
+  }
 }
 
 // It precedes the ticket, which hides the traces. These shards get no new ones, as other tools are

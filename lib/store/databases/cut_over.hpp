@@ -39,6 +39,7 @@ class CutOver {
   void complete();
 
  private:
+  void require_served();
   void carry_lapse();
   void carry_leases();
 

@@ -107,14 +107,16 @@ DirectoryRecord load_directory(Connection& db, const std::string& cluster, std::
   return row.next() ? decode_directory(row.u64(0), row.view(1)) : DirectoryRecord();
 }
 
-void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory) {
+void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory,
+                     std::uint64_t above) {
+  const std::uint64_t next = std::max(directory.version, above) + 1;
   Rows stored = db.query(
       "INSERT INTO shardbus.directory AS d VALUES ($1, $2, $3) ON CONFLICT (cluster) DO UPDATE "
-      "SET version = $2, content = $3 WHERE d.version = $2 - 1 RETURNING version",
-      {cluster, directory.version + 1, encode_directory(directory)});
+      "SET version = $2, content = $3 WHERE d.version = $4 RETURNING version",
+      {cluster, next, encode_directory(directory), directory.version});
   if (!stored.next())
     fail(Errc::config_mismatch, "another command changed the directory of databases; try again");
-  ++directory.version;
+  directory.version = next;
 }
 
 void mark_as_added(Connection& db, const std::string& cluster, const DirectoryRecord& directory) {

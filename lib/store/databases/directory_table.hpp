@@ -21,7 +21,9 @@ struct DirectoryRecord : Directory {
 // Version 0 and no databases unless the stored one is newer than `known`.
 DirectoryRecord load_directory(Connection& db, const std::string& cluster, std::uint64_t known = 0);
 // Stores it as the next version. Fails if another has been stored since it was loaded.
-void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory);
+// The new version also exceeds `above`.
+void store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory,
+                     std::uint64_t above = 0);
 // The other databases keep a copy, so that none is mistaken for the first, and so that the first
 // can be restored.
 void mark_as_added(Connection& db, const std::string& cluster, const DirectoryRecord& directory);

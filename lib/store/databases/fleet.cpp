@@ -1,10 +1,13 @@
 #include "store/databases/fleet.hpp"
 
+#include <ranges>
+
 #include <set>
 
 #include "base/hash.hpp"
 #include "store/databases/pairing.hpp"
 #include "store/databases/pools.hpp"
+#include "store/databases/routed.hpp"
 #include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
 
@@ -56,12 +59,19 @@ void Fleet::lock_out_others(Link& link) {
 Connection& Fleet::at(std::uint32_t number) {
   if (const auto found = links_.find(number); found != links_.end()) return *found->second->db;
   if (number >= directory_.databases.size() || directory_.databases[number].removed())
-    fail(Errc::store_corrupt, "the directory lacks database " + std::to_string(number));
+    fail(Errc::store_corrupt,
+         "the directory lacks database " + std::to_string(number) +
+             "; if `first` went back in time, drop it and use `store restore --database first`");
   const Database& database = directory_.databases[number];
   auto link = connect(options_for(database, options_));
   require_identity(database, link->identity);
   PairingCheck(at(0), *link->db, database, options_).require();
   lock_out_others(*link);
+  if (!options_.read_only) {
+    Rows copy =
+        link->db->query("SELECT version FROM shardbus.directory WHERE cluster = $1", {cluster()});
+    if (copy.next()) newest_copy_ = std::max(newest_copy_, copy.u64(0));
+  }
   return *(links_[number] = std::move(link))->db;
 }
 
@@ -78,35 +88,69 @@ Connection& Fleet::examine(Database& database) {
   return *examined_->db;
 }
 
-void Fleet::trace(const std::string& type) {
-  const auto move = directory_.moves.find(type);
-  if (move == directory_.moves.end() || move->second.finished()) return;
+Fleet::Search Fleet::follow(const std::string& type, const std::vector<std::uint32_t>& roots) {
   std::map<std::uint32_t, Survey> surveys;
   const auto away_from = [&](std::uint32_t database, std::uint32_t root) -> const Away* {
     if (!surveys.contains(database)) surveys[database] = survey(at(database), cluster(), type);
     const auto found = surveys[database].away.find(root);
     return found == surveys[database].away.end() ? nullptr : &found->second;
   };
-  std::set<std::pair<std::uint32_t, std::uint64_t>> arrivals;
-  for (const auto& [root, from] : move->second.from) {
-    std::uint32_t& home = directory_.types.at(type).at(root);
+  Search search{type};
+  for (const std::uint32_t root : roots) {
+    std::uint32_t& listed = directory_.types.at(type).at(root);
+    std::uint32_t home = listed;
     std::uint64_t ticket = 0;
     for (std::size_t hops = 0; const Away* away = away_from(home, root); ++hops) {
       if (away->arriving && away->ticket == ticket) {
-        arrivals.emplace(home, ticket);
+        search.arrivals.emplace(home, ticket);
         break;
       }
       if (hops > 2 * kDatabasesMax) {
-        fail(Errc::store_corrupt,
-             "no database has shard " + std::to_string(root) + " of " + type +
-                 "; if one went back in time, drop it and use `store restore --database`");
+        search.homeless.insert(root);
+        break;
       }
       ticket = away->arriving ? 0 : away->ticket;
       home = away->database;
     }
+    if (!search.homeless.contains(root)) listed = home;
   }
+  return search;
+}
+
+void Fleet::Search::require_homes() const {
+  if (homeless.empty()) return;
+  fail(Errc::store_corrupt,
+       "no database has shard " + std::to_string(*homeless.begin()) + " of " + type +
+           "; if one went back in time, drop it and use `store restore --database`");
+}
+
+void Fleet::trace(const std::string& type) {
+  const auto move = directory_.moves.find(type);
+  if (move == directory_.moves.end() || move->second.finished()) return;
+  const Search search = follow(type, roots_of(move->second));
+  search.require_homes();
   if (options_.read_only) return;
-  for (const auto& [database, ticket] : arrivals) admit(at(database), cluster(), type, ticket);
+  for (const auto& [database, ticket] : search.arrivals)
+    admit(at(database), cluster(), type, ticket);
+}
+
+std::vector<std::uint32_t> roots_of(const Move& move) {
+  return move.from | std::views::keys | std::ranges::to<std::vector>();
+}
+
+std::vector<std::uint32_t> roots_below(std::size_t count) {
+  return std::views::iota(0U, static_cast<std::uint32_t>(count)) | std::ranges::to<std::vector>();
+}
+
+Directory locate_shards(const StoreOptions& first, const std::string& cluster) {
+  DriverOptions options = options_for_first(first, cluster);
+  options.read_only = true;
+  Fleet fleet(options);
+  for (const auto& [type, homes] : fleet.directory().types) {
+    fleet.trace(type);
+    fleet.follow(type, roots_below(homes.size()));
+  }
+  return static_cast<const Directory&>(fleet.directory());
 }
 
 bool roll_back_if_locked(Connection& db) {

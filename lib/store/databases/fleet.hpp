@@ -1,6 +1,8 @@
 // A tool's own connections to the databases of one cluster. Errors are thrown as ResultError.
 #pragma once
 
+#include <set>
+
 #include "store/databases/away.hpp"
 
 namespace shardbus::store::databases {
@@ -14,15 +16,29 @@ class Fleet {
 
   [[nodiscard]] const std::string& cluster() const { return options_.cluster; }
   [[nodiscard]] DirectoryRecord& directory() { return directory_; }
-  void save() { store_directory(at(0), cluster(), directory_); }
+  // Running nodes adopt only a version above theirs, which a failover may have lost. The copies in
+  // the databases that were contacted tell how high that was.
+  void save() { store_directory(at(0), cluster(), directory_, newest_copy_); }
 
   Connection& at(std::uint32_t number);
   // Connects to a database that is not in the directory yet, creates its schema if there is none,
   // and sets its identity. The connection lasts until the next call.
   Connection& examine(Database& database);
 
-  // Corrects the directory, in memory, for the cut-overs of a move that has not finished. Unless it
-  // is read-only, it also lets their targets serve the shards.
+  struct Search {
+    // Fails if any shard is homeless.
+    void require_homes() const;
+
+    std::string type;
+    std::set<std::uint32_t> homeless{};  // each database points to another; they stay as listed
+    std::set<std::pair<std::uint32_t, std::uint64_t>> arrivals{};  // unadmitted, with the ticket
+  };
+
+  // Corrects the directory, in memory, by what the databases say about these roots of a listed
+  // type. Even without a move on record it may be wrong, because a failover can lose a whole move.
+  Search follow(const std::string& type, const std::vector<std::uint32_t>& roots);
+  // Follows the shards of a move that has not finished. Unless it is read-only, it also lets their
+  // targets serve them.
   void trace(const std::string& type);
 
  private:
@@ -37,9 +53,13 @@ class Fleet {
 
   DriverOptions options_;
   DirectoryRecord directory_;
+  std::uint64_t newest_copy_ = 0;
   std::map<std::uint32_t, std::unique_ptr<Link>> links_;
   std::unique_ptr<Link> examined_;
 };
+
+std::vector<std::uint32_t> roots_of(const Move& move);
+std::vector<std::uint32_t> roots_below(std::size_t count);
 
 // Ends a transaction in which a statement gave up waiting for a lock. False after other errors.
 bool roll_back_if_locked(Connection& db);

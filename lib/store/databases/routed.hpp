@@ -14,6 +14,8 @@ std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& 
 std::unique_ptr<DatabaseAdmin> make_admin(DriverOptions options);
 // Throws ResultError unless this first database may use all added ones.
 void require_pairings(const StoreOptions& first, const std::string& cluster);
+// The directory, corrected by each database that has or had a shard. Throws ResultError.
+Directory locate_shards(const StoreOptions& first, const std::string& cluster);
 // See detach_store. Throws ResultError.
 std::string detach(const DriverOptions& options, const std::map<std::string, std::string>& urls,
                    milliseconds lease_time);

@@ -33,6 +33,22 @@ std::set<std::uint32_t> served_roots(Connection& db, std::uint32_t number, const
   return roots;
 }
 
+// For moves between it and the lost one that a failover of the first database has forgotten.
+void ask_survivor(Fleet& fleet, std::uint32_t other, std::uint32_t lost) {
+  Connection& db = fleet.at(other);
+  for (auto& [type, homes] : fleet.directory().types) {
+    const Survey found = survey(db, fleet.cluster(), type);
+    if (found.shard_count != homes.size()) continue;
+    for (const auto& [root, away] : found.away) {
+      const bool has_left = root < homes.size() && homes[root] == other && !away.arriving;
+      if (has_left && away.database == lost) homes[root] = lost;
+    }
+    for (const std::uint32_t root : served_roots(db, other, found, fleet.directory(), type)) {
+      if (homes[root] == lost) homes[root] = other;
+    }
+  }
+}
+
 // The copies that release 0.2 wrote all have version 1.
 bool is_newer_copy(const Directory& one, const Directory& other) {
   return std::pair(one.databases.size(), one.version) >
@@ -71,6 +87,14 @@ void settle_moves(Fleet& fleet, std::uint32_t lost) {
         served[other] = served_roots(db, other, survey(db, fleet.cluster(), type), directory, type);
       }
       directory.types.at(type).at(root) = served[other].contains(root) ? other : lost;
+    }
+  }
+  for (std::uint32_t other = 1; other < directory.databases.size(); ++other) {
+    if (other == lost || directory.databases[other].removed()) continue;
+    try {
+      ask_survivor(fleet, other, lost);
+    } catch (const ResultError&) {
+      continue;  // It may be lost too, and one of them must be restored first.
     }
   }
 }

@@ -1,0 +1,133 @@
+"""A failover of the first database may lose the record of a move between two others."""
+
+import contextlib
+
+import pytest
+from counter_load import HALF, ONE, ask_all, ids
+from daemons import ctl_json
+from nodes import SHORT_LEASE
+from several import sql
+
+NAMES = ids(20, low=True)
+TO_THIRD = ("--to", "third", "--shards", "0-127")
+
+
+class Three:
+    """The counters are in `second`, where each has been added to once."""
+
+    def __init__(self, start, several):
+        self.several, self.server = several, several.second.server
+        self.node = start(1, *SHORT_LEASE)[1]
+        self.urls = {"second": several.second.url, "third": self.server.new_database()}
+        several.add()
+        several.store("add", "third", self.urls["third"].replace(f":{self.server.password}@", "@"))
+        self.add()
+        self.move(*HALF)
+        self.move("--drop-source")
+
+    def move(self, *options):
+        self.several.store("move", "counter", *options)
+
+    def add(self):
+        return set(ask_all(self.node, NAMES, "add", ONE).values())
+
+    def add_after_restart(self):
+        assert self.node.stop() == 0
+        self.node.start()
+        return self.add()
+
+    @contextlib.contextmanager
+    def forgotten(self):
+        first = self.several.first
+        sql(first, "CREATE TABLE shardbus.replicated AS TABLE shardbus.directory")
+        yield
+        assert self.add() == {2}
+        sql(first, "DELETE FROM shardbus.directory; INSERT INTO shardbus.directory "
+                   "TABLE shardbus.replicated; DROP TABLE shardbus.replicated")
+
+
+@pytest.fixture(name="three")
+def fixture_three(start, several):
+    return Three(start, several)
+
+
+@pytest.mark.parametrize("dropped", [False, True])
+def test_a_backup_has_the_rows_from_where_they_are(three, several, tmp_path, dropped):
+    with three.forgotten():
+        three.move(*TO_THIRD)
+        if dropped:
+            three.move("--drop-source")
+    several.store("backup", str(tmp_path / "all.sbb"))
+    restored = f"sqlite:{tmp_path}/restored.db"
+    ctl_json("store", "restore", str(tmp_path / "all.sbb"), "--store", restored)
+    assert ctl_json("state", "counter", NAMES[0], "--store", restored)["revision"] == 2
+
+
+@pytest.mark.parametrize("target", ["first", "second", "third"])
+def test_a_further_move_starts_from_where_they_are(three, several, target):
+    with three.forgotten():
+        three.move(*TO_THIRD)
+    three.move("--to", target, "--shards", "0-127")
+    three.move("--drop-source")
+    assert three.add_after_restart() == {3}
+    everything_in_first = {}
+    moved = {"first": "128-255", target: "0-127"}
+    assert several.placement("counter") == (everything_in_first if target == "first" else moved)
+
+
+def test_a_repeated_rollback_keeps_what_was_written_since(three, several):
+    three.move(*TO_THIRD)
+    with three.forgotten():
+        three.move("--rollback")
+    three.move("--rollback")
+    three.move("--drop-source")
+    assert three.add_after_restart() == {3}
+    assert several.placement("counter")["second"] == "0-127"
+
+
+def test_the_move_before_it_can_be_dropped(three, several):
+    three.move(*TO_THIRD)
+    with three.forgotten():
+        three.move("--drop-source")
+        three.move(*HALF)
+    three.move("--drop-source")
+    assert three.add_after_restart() == {3}
+    assert several.placement("counter")["second"] == "0-127"
+
+
+@pytest.mark.parametrize(("lost", "total"), [("second", 3), ("third", 2)])
+def test_a_restored_database_gets_the_shards_that_it_had(three, several, tmp_path, lost, total):
+    several.store("backup", str(tmp_path / "all.sbb"))
+    with three.forgotten():
+        three.move(*TO_THIRD)
+    assert three.node.stop() == 0
+    three.server.drop_schema(three.urls[lost])
+    several.store("restore", str(tmp_path / "all.sbb"), "--database", lost)
+    assert several.placement("counter")["third"] == "0-127"
+    three.node.start()
+    assert three.add() == {total}
+
+
+def test_a_rollback_does_not_copy_from_a_target_that_has_gone_back_in_time(three, several):
+    three.move(*TO_THIRD)
+    assert three.node.stop() == 0
+    ((ticket,),) = sql(several.second, "SELECT max(ticket) FROM shardbus.away")
+    three.server.sql("DELETE FROM shardbus.entities; INSERT INTO shardbus.away "
+                     f"SELECT type, root, 1, {ticket}, true, true, 0 "
+                     "FROM shardbus.types, generate_series(0, 127) root", three.urls["third"])
+    assert "does not serve shard 0" in several.refusal("move", "counter", "--rollback")
+    assert sql(several.second, "SELECT count(*) FROM shardbus.entities") == [[str(len(NAMES))]]
+
+
+def test_a_backup_rescues_the_copy_of_shards_that_no_database_serves(three, several, tmp_path):
+    """The target has lost its part of the move too."""
+    with three.forgotten():
+        three.move(*TO_THIRD)
+    assert three.node.stop() == 0
+    three.server.sql("INSERT INTO shardbus.away SELECT type, root, 1, 3, false, false, 0 FROM "
+                     "shardbus.types, generate_series(0, 127) root", three.urls["third"])
+    assert "no database has shard" in several.refusal("move", "counter", *TO_THIRD)
+    several.store("backup", str(tmp_path / "all.sbb"))
+    restored = f"sqlite:{tmp_path}/restored.db"
+    ctl_json("store", "restore", str(tmp_path / "all.sbb"), "--store", restored)
+    assert ctl_json("state", "counter", NAMES[0], "--store", restored)["revision"] == 1
