@@ -391,7 +391,9 @@ def test_a_later_move_hides_no_loss_of_a_forgotten_move(new_database):
     with forgotten_by_first_database(url):
         order("old", url, "move", "counter", "--to", "third")
     write_with_old_node(url, 4, WRITTEN)
-    order("new", url, "move", "counter", "--to", "first")
+    for target in ("third", "first"):
+        order("new", url, "move", "counter", "--to", target)
+        order("new", url, "move", "counter", "--drop-source")
     assert expired_after_upgrade(url) == dict.fromkeys(WRITTEN + UNTOUCHED, 1)
 
 

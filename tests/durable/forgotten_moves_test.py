@@ -36,6 +36,14 @@ class Three:
         self.node.start()
         return self.add()
 
+    def version(self):
+        return int(sql(self.several.first, "SELECT version FROM shardbus.directory")[0][0])
+
+    def empty_third(self):
+        assert self.node.stop() == 0
+        self.server.sql("DELETE FROM shardbus.entities; DELETE FROM shardbus.leases; "
+                        "DELETE FROM shardbus.carried", self.urls["third"])
+
     @contextlib.contextmanager
     def forgotten(self):
         first = self.several.first
@@ -63,16 +71,42 @@ def test_a_backup_has_the_rows_from_where_they_are(three, several, tmp_path, dro
     assert ctl_json("state", "counter", NAMES[0], "--store", restored)["revision"] == 2
 
 
-@pytest.mark.parametrize("target", ["first", "second", "third"])
-def test_a_further_move_starts_from_where_they_are(three, several, target):
+@pytest.mark.parametrize(("target", "other"), [("second", "third"), ("third", "second")])
+def test_it_can_be_repeated_or_undone(three, several, target, other):
     with three.forgotten():
         three.move(*TO_THIRD)
+    assert "repeat that move" in several.refusal("move", "counter", "--to", "first")
     three.move("--to", target, "--shards", "0-127")
     three.move("--drop-source")
     assert three.add_after_restart() == {3}
-    everything_in_first = {}
-    moved = {"first": "128-255", target: "0-127"}
-    assert several.placement("counter") == (everything_in_first if target == "first" else moved)
+    assert several.placement("counter") == {"first": "128-255", target: "0-127"}
+    several.store("remove", other)
+
+
+def test_the_drop_of_other_shards_leaves_its_copy_to_be_dropped(three, several):
+    with three.forgotten():
+        three.move("--to", "third", "--shards", "0-63")
+    three.move("--to", "first", "--shards", "64-127")
+    three.move("--drop-source")
+    three.move("--to", "third", "--shards", "0-63")
+    three.move("--drop-source")
+    several.store("remove", "second")
+    assert three.add_after_restart() == {3}
+
+
+def test_running_nodes_get_a_version_above_the_lost_ones(three, several):
+    with three.forgotten():
+        three.move(*TO_THIRD)
+        lost = three.version()
+    several.store("set", "third", "--connections", "3")
+    assert three.version() > lost
+
+
+def test_its_target_is_not_removed_as_if_it_were_empty(three, several):
+    with three.forgotten():
+        three.move(*TO_THIRD)
+    for options in ((), ("--lost",)):
+        assert "has 128 shards of counter" in several.refusal("remove", "third", *options)
 
 
 def test_a_repeated_rollback_keeps_what_was_written_since(three, several):
@@ -108,24 +142,47 @@ def test_a_restored_database_gets_the_shards_that_it_had(three, several, tmp_pat
     assert three.add() == {total}
 
 
-def test_a_rollback_does_not_copy_from_a_target_that_has_gone_back_in_time(three, several):
+@pytest.mark.parametrize("moment", ["during the move", "before it"])
+def test_a_rollback_does_not_copy_from_a_target_that_has_gone_back(three, several, moment):
     three.move(*TO_THIRD)
-    assert three.node.stop() == 0
-    ((ticket,),) = sql(several.second, "SELECT max(ticket) FROM shardbus.away")
-    three.server.sql("DELETE FROM shardbus.entities; INSERT INTO shardbus.away "
-                     f"SELECT type, root, 1, {ticket}, true, true, 0 "
-                     "FROM shardbus.types, generate_series(0, 127) root", three.urls["third"])
-    assert "does not serve shard 0" in several.refusal("move", "counter", "--rollback")
+    three.empty_third()
+    if moment == "during the move":
+        ((ticket,),) = sql(several.second, "SELECT max(ticket) FROM shardbus.away")
+        three.server.sql(f"INSERT INTO shardbus.away SELECT type, root, 1, {ticket}, true, true, 0 "
+                         "FROM shardbus.types, generate_series(0, 127) root", three.urls["third"])
+    for _ in range(2):
+        assert "store_corrupt" in several.refusal("move", "counter", "--rollback")
     assert sql(several.second, "SELECT count(*) FROM shardbus.entities") == [[str(len(NAMES))]]
+
+
+def test_a_move_does_not_overwrite_a_target_whose_source_has_gone_back(three, several):
+    with three.forgotten():
+        three.move(*TO_THIRD)
+    sql(several.second, "DELETE FROM shardbus.away WHERE root >= 0")
+    assert "'third' already serves shard 0" in several.refusal("move", "counter", *TO_THIRD)
+    assert three.add() == {3}
+
+
+def test_a_restore_of_first_repairs_the_loss_of_its_own_cut_over(three, several, tmp_path):
+    three.move("--to", "first", "--shards", "0-127")
+    three.move("--drop-source")
+    with three.forgotten():
+        three.move(*TO_THIRD)
+    sql(several.first, "DELETE FROM shardbus.away")
+    assert "'third' already serves shard 0" in several.refusal("move", "counter", *TO_THIRD)
+    assert three.node.stop() == 0
+    several.store("backup", str(tmp_path / "all.sbb"))
+    several.first.server.drop_schema(several.first.url)
+    several.store("restore", str(tmp_path / "all.sbb"), "--database", "first")
+    three.node.start()
+    assert three.add() == {3}
 
 
 def test_a_backup_rescues_the_copy_of_shards_that_no_database_serves(three, several, tmp_path):
     """The target has lost its part of the move too."""
     with three.forgotten():
         three.move(*TO_THIRD)
-    assert three.node.stop() == 0
-    three.server.sql("INSERT INTO shardbus.away SELECT type, root, 1, 3, false, false, 0 FROM "
-                     "shardbus.types, generate_series(0, 127) root", three.urls["third"])
+    three.empty_third()
     assert "no database has shard" in several.refusal("move", "counter", *TO_THIRD)
     several.store("backup", str(tmp_path / "all.sbb"))
     restored = f"sqlite:{tmp_path}/restored.db"

@@ -74,6 +74,25 @@ std::vector<std::uint32_t> homes_of_type(Fleet& fleet, const std::string& type) 
   return std::vector<std::uint32_t>(found.shard_count);
 }
 
+// `listed` and `homes` differ after a move that a failover has forgotten. Its repeat copies
+// nothing, and lets its source be dropped. A move to a third database would strand that copy.
+std::map<std::uint32_t, std::uint32_t> sources_of(const Directory& directory,
+                                                  const std::vector<std::uint32_t>& roots,
+                                                  const std::vector<std::uint32_t>& listed,
+                                                  const std::vector<std::uint32_t>& homes,
+                                                  std::uint32_t to) {
+  std::map<std::uint32_t, std::uint32_t> sources;
+  for (const std::uint32_t root : roots) {
+    if (homes[root] != listed[root] && homes[root] != to && listed[root] != to) {
+      refuse_command("the directory has lost the move of shard " + std::to_string(root) + " to '" +
+                     directory.databases[homes[root]].name + "'; repeat that move first");
+    }
+    const std::uint32_t from = homes[root] != to ? homes[root] : listed[root];
+    if (from != to) sources[root] = from;
+  }
+  return sources;
+}
+
 Move& move_on_record(Directory& directory, const std::string& type) {
   const auto found = directory.moves.find(type);
   if (found == directory.moves.end())
@@ -116,7 +135,10 @@ void drop_copies(Connection& db, const Survey& found, const Leg& leg, Pacer& pac
   if (leg.from == 0 && leg.shard_count <= kMapCopyRoot) keep_newest_map(db, found);
   Side side(db, found.type);
   sweep(side, leg, pacer, true);
-  db.query("UPDATE shardbus.away SET kept = false WHERE type = $1::bigint", {found.type});
+  db.query(
+      "UPDATE shardbus.away SET kept = false WHERE type = $1::bigint "
+      "AND (root = ANY ($2::text::bigint[]) OR root >= $3::bigint)",
+      {found.type, postgresql::sql_array_of(leg.roots), leg.shard_count});
 }
 
 class Admin final : public DatabaseAdmin {
@@ -124,7 +146,7 @@ class Admin final : public DatabaseAdmin {
   explicit Admin(DriverOptions options) : options_(std::move(options)) {}
 
   Directory directory() override {
-    Fleet fleet(options_with(true));
+    Fleet fleet(options_with(true), Work::lookups);
     for (const auto& [type, move] : fleet.directory().moves) fleet.trace(type);
     return static_cast<const Directory&>(fleet.directory());
   }
@@ -180,11 +202,7 @@ class Admin final : public DatabaseAdmin {
     }
     if (directory.types.contains(type)) fleet->follow(type, roots).require_homes();
     const std::vector<std::uint32_t> homes = homes_of_type(*fleet, type);
-    for (const std::uint32_t root : roots) {
-      // The repeat of a forgotten move copies nothing, but its source can then be dropped.
-      const std::uint32_t from = homes[root] != move.to ? homes[root] : listed[root];
-      if (from != move.to) move.from[root] = from;
-    }
+    move.from = sources_of(directory, roots, listed, homes, move.to);
     if (move.from.empty()) refuse_command("these shards are already in database '" + to + "'");
     for (const std::uint32_t database : databases_of(move)) fleet->at(database);
     const Directory before = directory;
@@ -210,6 +228,13 @@ class Admin final : public DatabaseAdmin {
     if (move.phase == MovePhase::rolled_back) return;
     if (move.finished()) fleet->follow(type, roots_of(move)).require_homes();
     fleet->trace(type);
+    for (const auto& [root, from] : move.from) {
+      const std::uint32_t home = fleet->directory().home(type, root);
+      if (!move.finished() || home == from || home == move.to) continue;
+      refuse_command("shard " + std::to_string(root) + " has since moved to '" +
+                     fleet->directory().databases[home].name +
+                     "', which the directory has lost; use --drop-source, and then --to");
+    }
     move.phase = MovePhase::rolling_back;
     // A rollback that cannot begin must not be on record, or the move could never be dropped.
     for (const Leg& leg : remaining_legs(fleet->directory(), type)) {
@@ -288,7 +313,10 @@ class Admin final : public DatabaseAdmin {
 
 void Admin::carry_out(std::unique_ptr<Fleet> fleet, const std::string& type,
                       const MoveOptions& options, const Progress& progress) {
-  if (!options.dry_run) fleet->save();
+  if (!options.dry_run) {
+    for (const Leg& leg : remaining_legs(fleet->directory(), type)) require_one_home(*fleet, leg);
+    fleet->save();
+  }
   for (const Leg& leg : remaining_legs(fleet->directory(), type)) {
     Pacer pacer = pacer_for(*fleet, leg, options, progress);
     if (options.dry_run) {

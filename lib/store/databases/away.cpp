@@ -61,6 +61,15 @@ std::pair<Survey, Carried> survey_with_leases(Connection& db, const std::string&
   return read_survey(db.query(kSurveySql, {cluster, type, 1}));
 }
 
+std::set<std::uint32_t> leased_roots(Connection& db, std::int64_t type) {
+  std::set<std::uint32_t> roots;
+  Rows rows = db.query(
+      "SELECT DISTINCT shard % 65536 FROM shardbus.leases WHERE type = $1::bigint AND epoch > 0",
+      {type});
+  while (rows.next()) roots.insert(rows.u32(0));
+  return roots;
+}
+
 void admit(Connection& db, const std::string& cluster, const std::string& type,
            std::uint64_t ticket) {
   db.query(kAdmitSql, {cluster, type, ticket, postgresql::kTracelessTicket});

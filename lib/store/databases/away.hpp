@@ -6,6 +6,8 @@
 // at any point leaves each shard with exactly one database.
 #pragma once
 
+#include <set>
+
 #include "store/databases/directory_table.hpp"
 
 namespace shardbus::store::databases {
@@ -20,6 +22,9 @@ struct Away {
   bool arriving = false;
   bool kept = false;          // this database may still have rows of the shard
   std::int64_t quiet_ms = 0;  // until then, a node may read them under its lease
+
+  // Whether a cut-over wrote it, which took the shard's leases to `database`.
+  [[nodiscard]] bool is_departure() const { return !arriving && ticket % 2 == 1; }
 };
 
 // Of one type in one database.
@@ -36,6 +41,8 @@ inline bool is_moved_error(const Status& error) {
 }
 
 Survey survey(Connection& db, const std::string& cluster, const std::string& type);
+// The roots of the families that were ever leased there, or that have come with a lease.
+std::set<std::uint32_t> leased_roots(Connection& db, std::int64_t type);
 // Lets the target of a cut-over serve its shards. Repeating it has no effect.
 void admit(Connection& db, const std::string& cluster, const std::string& type,
            std::uint64_t ticket);

@@ -119,6 +119,28 @@ std::vector<Leg> remaining_legs(const Directory& directory, const std::string& t
   return legs;
 }
 
+void require_one_home(Fleet& fleet, const Leg& leg) {
+  const Survey source = survey(fleet.at(leg.from), fleet.cluster(), leg.type);
+  const Survey target = survey(fleet.at(leg.to), fleet.cluster(), leg.type);
+  const std::set<std::uint32_t> in_source = leased_roots(fleet.at(leg.from), source.type);
+  const std::set<std::uint32_t> in_target = leased_roots(fleet.at(leg.to), target.type);
+  const auto refuse = [&](std::uint32_t database, const char* verb, std::uint32_t root) {
+    fail(Errc::store_corrupt,
+         "database '" + fleet.directory().databases[database].name + "' " + verb + " shard " +
+             std::to_string(root) + " of " + leg.type +
+             ", so nothing was moved; if a database went back in time, take a backup, drop that "
+             "database and use `store restore --database`");
+  };
+  for (const std::uint32_t root : leg.roots) {
+    if (source.away.contains(root)) refuse(leg.from, "does not serve", root);
+    if (!in_target.contains(root)) continue;
+    const auto left = target.away.find(root);
+    if (left == target.away.end()) refuse(leg.to, "already serves", root);
+    if (left->second.is_departure() && !in_source.contains(root))
+      refuse(leg.from, "does not serve", root);
+  }
+}
+
 void unpin_layout(Connection& db, std::int64_t type) {
   db.query("DELETE FROM shardbus.away WHERE type = $1::bigint AND root = -1", {type});
 }
@@ -130,24 +152,12 @@ CutOver::CutOver(Fleet& fleet, const Leg& leg)
       source_(fleet.at(leg.from), pinned_type(fleet, leg, leg.from)),
       target_(fleet.at(leg.to), pinned_type(fleet, leg, leg.to)),
       ticket_(new_ticket()) {
-  require_served();
   carry_lapse();
   target_.db.query(
       "INSERT INTO shardbus.away SELECT $1::bigint, root, $3::bigint, $4::bigint, true, true, 0 "
       "FROM unnest($2::text::bigint[]) root ON CONFLICT (type, root) DO UPDATE "
       "SET database = $3, ticket = $4, arriving = true, kept = true",
       {target_.type, roots_, leg.from, ticket_});
-}
-
-// The copy would overwrite the target, which may be the very database that has the shard.
-void CutOver::require_served() {
-  for (const auto& [root, away] : survey(source_.db, fleet_.cluster(), leg_.type).away) {
-    if (!leg_.roots.contains(root)) continue;
-    fail(Errc::store_corrupt,
-         "database '" + fleet_.directory().databases[leg_.from].name + "' does not serve shard " +
-             std::to_string(root) + " of " + leg_.type +
-             "; if it went back in time, drop it and use `store restore --database`");
-  }
 }
 
 // It precedes the ticket, which hides the traces. These shards get no new ones, as other tools are

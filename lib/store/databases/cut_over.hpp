@@ -21,6 +21,10 @@ struct Leg {
 // What is left of the move, in the direction of its phase.
 std::vector<Leg> remaining_legs(const Directory& directory, const std::string& type);
 
+// Fails if a database has lost its part of an earlier move, so that the copy could overwrite the
+// shards' newest rows.
+void require_one_home(Fleet& fleet, const Leg& leg);
+
 class CutOver {
  public:
   // Fixes the type's layout in both databases, and keeps the target from serving the shards.
@@ -39,7 +43,6 @@ class CutOver {
   void complete();
 
  private:
-  void require_served();
   void carry_lapse();
   void carry_leases();
 

@@ -26,11 +26,12 @@ constexpr const char* kToolSettings = R"(
 
 }  // namespace
 
-Fleet::Fleet(const DriverOptions& first) : options_(first) {
+Fleet::Fleet(const DriverOptions& first, Work work) : options_(first), work_(work) {
   Link& link = *(links_[0] = connect(first));
   if (postgresql::schema_version(*link.db) > 1) {
     lock_out_others(link);
     directory_ = load_directory(*link.db, cluster());
+    loaded_version_ = directory_.version;
   } else if (!first.read_only) {
     fail(Errc::version_mismatch,
          first.location + " has schema version 1; start a node of this release on it first");
@@ -42,7 +43,7 @@ Fleet::Fleet(const DriverOptions& first) : options_(first) {
 
 std::unique_ptr<Fleet::Link> Fleet::connect(DriverOptions options) {
   auto link = std::make_unique<Link>(Link{std::move(options)});
-  link->db = connect_tool(link->options);
+  link->db = connect_tool(link->options, work_);
   DriverOptions check = link->options;
   check.read_only = true;
   link->identity = postgresql::prepare_database(*link->db, check, {});
@@ -70,7 +71,9 @@ Connection& Fleet::at(std::uint32_t number) {
   if (!options_.read_only) {
     Rows copy =
         link->db->query("SELECT version FROM shardbus.directory WHERE cluster = $1", {cluster()});
-    if (copy.next()) newest_copy_ = std::max(newest_copy_, copy.u64(0));
+    // The copy of a first `store add` has version 1 before the directory has.
+    if (copy.next() && copy.u64(0) > std::max<std::uint64_t>(loaded_version_, 1))
+      lost_version_ = std::max(lost_version_, copy.u64(0));
   }
   return *(links_[number] = std::move(link))->db;
 }
@@ -95,11 +98,18 @@ Fleet::Search Fleet::follow(const std::string& type, const std::vector<std::uint
     const auto found = surveys[database].away.find(root);
     return found == surveys[database].away.end() ? nullptr : &found->second;
   };
+  std::map<std::uint32_t, std::set<std::uint32_t>> leases;
+  const auto has_lease = [&](std::uint32_t database, std::uint32_t root) {
+    if (!leases.contains(database))
+      leases[database] = leased_roots(at(database), surveys.at(database).type);
+    return leases[database].contains(root);
+  };
   Search search{type};
   for (const std::uint32_t root : roots) {
     std::uint32_t& listed = directory_.types.at(type).at(root);
     std::uint32_t home = listed;
     std::uint64_t ticket = 0;
+    bool left_with_lease = false;
     for (std::size_t hops = 0; const Away* away = away_from(home, root); ++hops) {
       if (away->arriving && away->ticket == ticket) {
         search.arrivals.emplace(home, ticket);
@@ -110,8 +120,12 @@ Fleet::Search Fleet::follow(const std::string& type, const std::vector<std::uint
         break;
       }
       ticket = away->arriving ? 0 : away->ticket;
+      left_with_lease = away->is_departure() && has_lease(home, root);
       home = away->database;
     }
+    // An added database has no `away` row for a shard whose arrival it has lost.
+    if (left_with_lease && !search.homeless.contains(root) && !has_lease(home, root))
+      search.homeless.insert(root);
     if (!search.homeless.contains(root)) listed = home;
   }
   return search;
@@ -145,7 +159,7 @@ std::vector<std::uint32_t> roots_below(std::size_t count) {
 Directory locate_shards(const StoreOptions& first, const std::string& cluster) {
   DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
-  Fleet fleet(options);
+  Fleet fleet(options, Work::lookups);
   for (const auto& [type, homes] : fleet.directory().types) {
     fleet.trace(type);
     fleet.follow(type, roots_below(homes.size()));
@@ -159,7 +173,7 @@ bool roll_back_if_locked(Connection& db) {
   return true;
 }
 
-std::unique_ptr<Connection> connect_tool(const DriverOptions& options) {
+std::unique_ptr<Connection> connect_tool(const DriverOptions& options, Work work) {
   postgresql::Hosts hosts(options, options.stop_descriptor);
   const std::stop_callback interrupt(options.stop, [&hosts] { hosts.interrupt(); });
   auto db = hosts.connect_to_newest().connection;
@@ -169,6 +183,7 @@ std::unique_ptr<Connection> connect_tool(const DriverOptions& options) {
     fail(Errc::config_mismatch,
          options.location + " is a connection pooler; use `store move` with the server's own URL");
   }
+  if (work == Work::lookups) return db;
   db->script(kToolSettings);
   if (db->times_transactions()) db->script("SET transaction_timeout = 0");
   return db;

@@ -7,18 +7,26 @@
 
 namespace shardbus::store::databases {
 
+// With `lookups`, a read-only connection keeps the server's settings, which a pooler would pass on
+// to its other clients.
+enum class Work : std::uint8_t { any, lookups };
+
 // Connects on first use. Unless it is read-only, each connection holds a lock that keeps other
 // tools out of that database, and ends with the session that does the work.
 class Fleet {
  public:
   // Connects to the first database, and loads the directory.
-  explicit Fleet(const DriverOptions& first);
+  explicit Fleet(const DriverOptions& first, Work work = Work::any);
 
   [[nodiscard]] const std::string& cluster() const { return options_.cluster; }
   [[nodiscard]] DirectoryRecord& directory() { return directory_; }
   // Running nodes adopt only a version above theirs, which a failover may have lost. The copies in
   // the databases that were contacted tell how high that was.
-  void save() { store_directory(at(0), cluster(), directory_, newest_copy_); }
+  void save() { store_directory(at(0), cluster(), directory_, lost_version_); }
+  // Whether the directory must be saved again for that.
+  [[nodiscard]] bool is_behind() const {
+    return lost_version_ != 0 && lost_version_ >= directory_.version;
+  }
 
   Connection& at(std::uint32_t number);
   // Connects to a database that is not in the directory yet, creates its schema if there is none,
@@ -30,7 +38,7 @@ class Fleet {
     void require_homes() const;
 
     std::string type;
-    std::set<std::uint32_t> homeless{};  // each database points to another; they stay as listed
+    std::set<std::uint32_t> homeless{};  // no database serves them, so they stay as listed
     std::set<std::pair<std::uint32_t, std::uint64_t>> arrivals{};  // unadmitted, with the ticket
   };
 
@@ -52,8 +60,9 @@ class Fleet {
   void lock_out_others(Link& link);
 
   DriverOptions options_;
+  Work work_;
   DirectoryRecord directory_;
-  std::uint64_t newest_copy_ = 0;
+  std::uint64_t loaded_version_ = 0, lost_version_ = 0;
   std::map<std::uint32_t, std::unique_ptr<Link>> links_;
   std::unique_ptr<Link> examined_;
 };
@@ -65,7 +74,7 @@ std::vector<std::uint32_t> roots_below(std::size_t count);
 bool roll_back_if_locked(Connection& db);
 
 // A connection with the settings of a tool. `options` must outlive it.
-std::unique_ptr<Connection> connect_tool(const DriverOptions& options);
+std::unique_ptr<Connection> connect_tool(const DriverOptions& options, Work work = Work::any);
 // Excludes other tools that change the cluster's databases, until the connection ends.
 void lock_for_tool(Connection& db, const DriverOptions& options);
 

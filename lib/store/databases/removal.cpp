@@ -5,6 +5,7 @@
 
 #include "store/databases/change_log.hpp"
 #include "store/databases/cut_over.hpp"
+#include "store/databases/survivors.hpp"
 
 namespace shardbus::store::databases {
 namespace {
@@ -42,7 +43,8 @@ std::string obstacle_at(Fleet& fleet, std::uint32_t number) {
   try {
     Connection& db = fleet.at(number);
     if (db.query(kAnyEntitySql, {fleet.cluster()}).next())
-      return "it has entities that the directory places elsewhere; if `first` went back in time, "
+      return "it has entities that the directory places elsewhere; if a failover has lost a move, "
+             "repeat that and use --drop-source, and if `first` went back in time, "
              "drop it and use `store restore --database first`";
     if (!db.query(kAnyDeadLetterSql, {fleet.cluster()}).next()) return {};
     return "it has dead letters; redeliver them, and use `dead-letters --remove-through " +
@@ -111,6 +113,7 @@ void remove_database(Fleet& fleet, std::uint32_t number, bool lost) {
   Directory& directory = fleet.directory();
   Database& database = directory.databases.at(number);
   if (lost) trace_moves(fleet, number);
+  if (number != 0) ask_survivors(fleet, number);
   std::string obstacle =
       number == 0 ? "it holds the directory" : obstacle_in(directory, number, lost);
   if (obstacle.empty() && !lost) obstacle = obstacle_at(fleet, number);

@@ -33,7 +33,6 @@ std::set<std::uint32_t> served_roots(Connection& db, std::uint32_t number, const
   return roots;
 }
 
-// For moves between it and the lost one that a failover of the first database has forgotten.
 void ask_survivor(Fleet& fleet, std::uint32_t other, std::uint32_t lost) {
   Connection& db = fleet.at(other);
   for (auto& [type, homes] : fleet.directory().types) {
@@ -49,6 +48,27 @@ void ask_survivor(Fleet& fleet, std::uint32_t other, std::uint32_t lost) {
   }
 }
 
+std::set<std::uint32_t> all_numbers(Fleet& fleet) {
+  std::set<std::uint32_t> numbers;
+  for (std::uint32_t number = 0; number < fleet.directory().databases.size(); ++number)
+    numbers.insert(number);
+  return numbers;
+}
+
+// It passes over those that fail.
+void for_each_added(Fleet& fleet, const std::set<std::uint32_t>& numbers,
+                    const std::function<void(std::uint32_t)>& visit) {
+  for (const std::uint32_t number : numbers) {
+    if (number == 0 || fleet.directory().databases[number].removed()) continue;
+    try {
+      fleet.at(number);
+      visit(number);
+    } catch (const ResultError&) {
+      continue;
+    }
+  }
+}
+
 // The copies that release 0.2 wrote all have version 1.
 bool is_newer_copy(const Directory& one, const Directory& other) {
   return std::pair(one.databases.size(), one.version) >
@@ -57,20 +77,26 @@ bool is_newer_copy(const Directory& one, const Directory& other) {
 
 }  // namespace
 
+// Commands must work during an outage, and a restore takes the newest copy.
 void copy_directory(Fleet& fleet, const std::set<std::uint32_t>& numbers) {
-  for (const std::uint32_t number : numbers) {
-    if (number == 0 || fleet.directory().databases[number].removed()) continue;
-    try {
-      mark_as_added(fleet.at(number), fleet.cluster(), fleet.directory());
-    } catch (const ResultError&) {
-      continue;  // Commands must work during an outage, and a restore takes the newest copy.
-    }
-  }
+  std::set<std::uint32_t> reached;
+  for_each_added(fleet, numbers, [&](std::uint32_t number) { reached.insert(number); });
+  if (fleet.is_behind()) fleet.save();
+  for_each_added(fleet, reached, [&](std::uint32_t number) {
+    mark_as_added(fleet.at(number), fleet.cluster(), fleet.directory());
+  });
 }
 
 void copy_directory_to_all(Fleet& fleet) {
-  for (std::uint32_t number = 1; number < fleet.directory().databases.size(); ++number)
-    copy_directory(fleet, {number});
+  copy_directory(fleet, all_numbers(fleet));
+}
+
+// Another database may be lost too, and one of them must come first.
+void ask_survivors(Fleet& fleet, std::uint32_t lost) {
+  if (fleet.directory().types.empty()) return;
+  std::set<std::uint32_t> others = all_numbers(fleet);
+  others.erase(lost);
+  for_each_added(fleet, others, [&](std::uint32_t other) { ask_survivor(fleet, other, lost); });
 }
 
 void settle_moves(Fleet& fleet, std::uint32_t lost) {
@@ -89,14 +115,7 @@ void settle_moves(Fleet& fleet, std::uint32_t lost) {
       directory.types.at(type).at(root) = served[other].contains(root) ? other : lost;
     }
   }
-  for (std::uint32_t other = 1; other < directory.databases.size(); ++other) {
-    if (other == lost || directory.databases[other].removed()) continue;
-    try {
-      ask_survivor(fleet, other, lost);
-    } catch (const ResultError&) {
-      continue;  // It may be lost too, and one of them must be restored first.
-    }
-  }
+  ask_survivors(fleet, lost);
 }
 
 Survivors::Survivors(DriverOptions first, const std::vector<std::string>& urls, bool required)

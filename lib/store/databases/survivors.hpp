@@ -13,6 +13,9 @@ namespace shardbus::store::databases {
 void copy_directory(Fleet& fleet, const std::set<std::uint32_t>& numbers);
 void copy_directory_to_all(Fleet& fleet);
 
+// Corrects the fleet's directory for moves between that database and the added ones that answer,
+// which a failover of the first may have forgotten.
+void ask_survivors(Fleet& fleet, std::uint32_t lost);
 // Decides, in the fleet's memory, where unfinished moves from or to a lost database left shards.
 void settle_moves(Fleet& fleet, std::uint32_t lost);
 
