@@ -18,12 +18,16 @@ class Three:
     def __init__(self, start, several):
         self.several, self.server = several, several.second.server
         self.node = start(1, *SHORT_LEASE)[1]
-        self.urls = {"second": several.second.url, "third": self.server.new_database()}
+        self.urls = {"second": several.second.url}
         several.add()
-        several.store("add", "third", self.urls["third"].replace(f":{self.server.password}@", "@"))
+        self.add_database("third")
         self.add()
         self.move(*HALF)
         self.move("--drop-source")
+
+    def add_database(self, name):
+        self.urls[name] = self.server.new_database()
+        self.several.store("add", name, self.urls[name].replace(f":{self.server.password}@", "@"))
 
     def move(self, *options):
         self.several.store("move", "counter", *options)
@@ -33,6 +37,14 @@ class Three:
 
     def add_after_restart(self):
         assert self.node.stop() == 0
+        self.node.start()
+        return self.add()
+
+    def add_after_repair(self, folder):
+        assert self.node.stop() == 0
+        self.several.store("backup", str(folder / "all.sbb"))
+        self.several.first.server.drop_schema(self.several.first.url)
+        self.several.store("restore", str(folder / "all.sbb"), "--database", "first")
         self.node.start()
         return self.add()
 
@@ -83,6 +95,7 @@ def test_it_can_be_repeated_or_undone(three, several, target, other):
     several.store("remove", other)
 
 
+@pytest.mark.full
 def test_the_drop_of_other_shards_leaves_its_copy_to_be_dropped(three, several):
     with three.forgotten():
         three.move("--to", "third", "--shards", "0-63")
@@ -102,6 +115,7 @@ def test_running_nodes_get_a_version_above_the_lost_ones(three, several):
     assert three.version() > lost
 
 
+@pytest.mark.full
 def test_its_target_is_not_removed_as_if_it_were_empty(three, several):
     with three.forgotten():
         three.move(*TO_THIRD)
@@ -119,6 +133,7 @@ def test_a_repeated_rollback_keeps_what_was_written_since(three, several):
     assert several.placement("counter")["second"] == "0-127"
 
 
+@pytest.mark.full
 def test_the_move_before_it_can_be_dropped(three, several):
     three.move(*TO_THIRD)
     with three.forgotten():
@@ -129,6 +144,7 @@ def test_the_move_before_it_can_be_dropped(three, several):
     assert several.placement("counter")["second"] == "0-127"
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("lost", "total"), [("second", 3), ("third", 2)])
 def test_a_restored_database_gets_the_shards_that_it_had(three, several, tmp_path, lost, total):
     several.store("backup", str(tmp_path / "all.sbb"))
@@ -143,23 +159,24 @@ def test_a_restored_database_gets_the_shards_that_it_had(three, several, tmp_pat
 
 
 @pytest.mark.parametrize("moment", ["during the move", "before it"])
-def test_a_rollback_does_not_copy_from_a_target_that_has_gone_back(three, several, moment):
+def test_the_copy_is_kept_if_the_target_has_gone_back(three, several, moment):
     three.move(*TO_THIRD)
     three.empty_third()
     if moment == "during the move":
         ((ticket,),) = sql(several.second, "SELECT max(ticket) FROM shardbus.away")
         three.server.sql(f"INSERT INTO shardbus.away SELECT type, root, 1, {ticket}, true, true, 0 "
                          "FROM shardbus.types, generate_series(0, 127) root", three.urls["third"])
-    for _ in range(2):
-        assert "store_corrupt" in several.refusal("move", "counter", "--rollback")
+    for option in ("--rollback", "--rollback", "--drop-source"):
+        assert "store_corrupt" in several.refusal("move", "counter", option)
     assert sql(several.second, "SELECT count(*) FROM shardbus.entities") == [[str(len(NAMES))]]
 
 
+@pytest.mark.full
 def test_a_move_does_not_overwrite_a_target_whose_source_has_gone_back(three, several):
     with three.forgotten():
         three.move(*TO_THIRD)
     sql(several.second, "DELETE FROM shardbus.away WHERE root >= 0")
-    assert "'third' already serves shard 0" in several.refusal("move", "counter", *TO_THIRD)
+    assert "both 'second' and 'third' serve" in several.refusal("move", "counter", *TO_THIRD)
     assert three.add() == {3}
 
 
@@ -169,15 +186,19 @@ def test_a_restore_of_first_repairs_the_loss_of_its_own_cut_over(three, several,
     with three.forgotten():
         three.move(*TO_THIRD)
     sql(several.first, "DELETE FROM shardbus.away")
-    assert "'third' already serves shard 0" in several.refusal("move", "counter", *TO_THIRD)
-    assert three.node.stop() == 0
-    several.store("backup", str(tmp_path / "all.sbb"))
-    several.first.server.drop_schema(several.first.url)
-    several.store("restore", str(tmp_path / "all.sbb"), "--database", "first")
-    three.node.start()
-    assert three.add() == {3}
+    assert "both 'first' and 'third' serve" in several.refusal("move", "counter", *TO_THIRD)
+    assert three.add_after_repair(tmp_path) == {3}
 
 
+@pytest.mark.full
+def test_a_restore_of_first_repairs_the_loss_of_a_whole_database(three, tmp_path):
+    with three.forgotten():
+        three.add_database("fourth")
+        three.move("--to", "fourth", "--shards", "0-127")
+    assert three.add_after_repair(tmp_path) == {3}
+
+
+@pytest.mark.full
 def test_a_backup_rescues_the_copy_of_shards_that_no_database_serves(three, several, tmp_path):
     """The target has lost its part of the move too."""
     with three.forgotten():

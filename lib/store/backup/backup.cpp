@@ -120,7 +120,8 @@ Result<BackupInfo> back_up_to(const Target& target, const StoreOptions& options,
   try {
     BlockWriter file(target, progress);
     const auto locate = [&] { return locate_databases(options, cluster); };
-    if (locate().urls.size() > 1) databases::require_pairings(options, cluster);
+    if (read_directory(options.url, cluster).value().databases.size() > 1)
+      databases::require_pairings(options, cluster);
     return write_backup(options, cluster, locate, file);
   } catch (const ResultError& error) {
     if (error.status().code() != Errc::unknown_outcome) return error.status();

@@ -371,17 +371,20 @@ void Admin::drop(const std::string& type, const MoveOptions& options, const Prog
   std::set<std::uint32_t> databases = databases_of(move);
   for (const auto& [root, from] : move.from) databases.insert(homes[root]);
   // Each shard must be where the directory says, before its other copy goes.
-  std::map<std::uint32_t, Survey> surveys;
+  std::map<std::uint32_t, Holding> holdings;
   for (const std::uint32_t database : databases)
-    surveys[database] = survey(fleet->at(database), fleet->cluster(), type);
+    holdings.try_emplace(database, *fleet, database, type);
   for (const auto& [root, from] : move.from) {
-    const Survey& home = surveys.at(homes[root]);
-    if (home.type != 0 && !home.away.contains(root)) continue;
+    const Holding& home = holdings.at(homes[root]);
+    const bool is_lost =
+        home.has_lost(root, holdings.at(from)) || home.has_lost(root, holdings.at(move.to));
+    if (home.found.type != 0 && !home.found.away.contains(root) && !is_lost) continue;
     fail(Errc::store_corrupt, "database '" + directory.databases[homes[root]].name +
                                   "' lacks shard " + std::to_string(root) +
                                   "; was it restored to an earlier time? Nothing was dropped");
   }
-  for (const auto& [database, found] : surveys) {
+  for (const auto& [database, holding] : holdings) {
+    const Survey& found = holding.found;
     Leg leg{type, static_cast<std::uint32_t>(homes.size()), database, database};
     for (const auto& [root, away] : found.away) {
       if (away.kept && root < homes.size() && homes[root] != database) leg.roots.insert(root);

@@ -120,24 +120,21 @@ std::vector<Leg> remaining_legs(const Directory& directory, const std::string& t
 }
 
 void require_one_home(Fleet& fleet, const Leg& leg) {
-  const Survey source = survey(fleet.at(leg.from), fleet.cluster(), leg.type);
-  const Survey target = survey(fleet.at(leg.to), fleet.cluster(), leg.type);
-  const std::set<std::uint32_t> in_source = leased_roots(fleet.at(leg.from), source.type);
-  const std::set<std::uint32_t> in_target = leased_roots(fleet.at(leg.to), target.type);
-  const auto refuse = [&](std::uint32_t database, const char* verb, std::uint32_t root) {
-    fail(Errc::store_corrupt,
-         "database '" + fleet.directory().databases[database].name + "' " + verb + " shard " +
-             std::to_string(root) + " of " + leg.type +
-             ", so nothing was moved; if a database went back in time, take a backup, drop that "
-             "database and use `store restore --database`");
-  };
+  const Holding source(fleet, leg.from, leg.type), target(fleet, leg.to, leg.type);
+  const auto name = [&](std::uint32_t one) { return fleet.directory().databases[one].name; };
   for (const std::uint32_t root : leg.roots) {
-    if (source.away.contains(root)) refuse(leg.from, "does not serve", root);
-    if (!in_target.contains(root)) continue;
-    const auto left = target.away.find(root);
-    if (left == target.away.end()) refuse(leg.to, "already serves", root);
-    if (left->second.is_departure() && !in_source.contains(root))
-      refuse(leg.from, "does not serve", root);
+    const std::string shard = " shard " + std::to_string(root) + " of " + leg.type;
+    if (source.found.away.contains(root) || source.has_lost(root, target)) {
+      fail(Errc::store_corrupt, "database '" + name(leg.from) + "' does not serve" + shard +
+                                    "; if it went back in time, drop it and use `store restore "
+                                    "--database`. Nothing was moved");
+    }
+    if (target.found.away.contains(root) || !target.leased.contains(root)) continue;
+    fail(Errc::store_corrupt, "both '" + name(leg.from) + "' and '" + name(leg.to) + "' serve" +
+                                  shard +
+                                  "; keep the one with the newest rows, and replace the "
+                                  "one that went back in time with `store restore --database`. "
+                                  "Nothing was moved");
   }
 }
 

@@ -1,12 +1,11 @@
 #include "store/databases/direct_link.hpp"
 
-#include "store/databases/fleet.hpp"
 #include "store/postgresql/schema.hpp"
 
 namespace shardbus::store::databases {
 
-DirectLink::DirectLink(DriverOptions options)
-    : options_(std::move(options)), db_(connect_tool(options_)) {
+DirectLink::DirectLink(DriverOptions options, Work work)
+    : options_(std::move(options)), db_(connect_tool(options_, work)) {
   db_->set_grace(std::chrono::minutes(1));
   if (!db_->query("SELECT WHERE to_regclass('shardbus.meta') IS NOT NULL").next()) return;
   DriverOptions look = options_;

@@ -2,14 +2,14 @@
 // Errors are thrown as ResultError.
 #pragma once
 
-#include "store/databases/directory_table.hpp"
+#include "store/databases/fleet.hpp"
 
 namespace shardbus::store::databases {
 
 class DirectLink {
  public:
   // Changes nothing in the database.
-  explicit DirectLink(DriverOptions options);
+  explicit DirectLink(DriverOptions options, Work work = Work::any);
 
   [[nodiscard]] Connection& db() { return *db_; }
   [[nodiscard]] const DriverOptions& options() const { return options_; }

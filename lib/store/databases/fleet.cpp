@@ -57,12 +57,14 @@ void Fleet::lock_out_others(Link& link) {
   postgresql::upgrade_schema(*link.db);         // rows must mean the same on both sides
 }
 
+bool Fleet::lists(std::uint32_t number) const {
+  return number < directory_.databases.size() && !directory_.databases[number].removed();
+}
+
 Connection& Fleet::at(std::uint32_t number) {
   if (const auto found = links_.find(number); found != links_.end()) return *found->second->db;
-  if (number >= directory_.databases.size() || directory_.databases[number].removed())
-    fail(Errc::store_corrupt,
-         "the directory lacks database " + std::to_string(number) +
-             "; if `first` went back in time, drop it and use `store restore --database first`");
+  if (!lists(number))
+    fail(Errc::store_corrupt, "the directory lacks database " + std::to_string(number));
   const Database& database = directory_.databases[number];
   auto link = connect(options_for(database, options_));
   require_identity(database, link->identity);
@@ -91,42 +93,50 @@ Connection& Fleet::examine(Database& database) {
   return *examined_->db;
 }
 
+Holding::Holding(Fleet& fleet, std::uint32_t number, const std::string& type)
+    : database(number),
+      found(survey(fleet.at(number), fleet.cluster(), type)),
+      leased(leased_roots(fleet.at(number), found.type)) {}
+
+bool Holding::has_lost(std::uint32_t root, const Holding& former) const {
+  const auto left = former.found.away.find(root);
+  return database != 0 && !leased.contains(root) && former.leased.contains(root) &&
+         left != former.found.away.end() && left->second.is_departure();
+}
+
 Fleet::Search Fleet::follow(const std::string& type, const std::vector<std::uint32_t>& roots) {
-  std::map<std::uint32_t, Survey> surveys;
-  const auto away_from = [&](std::uint32_t database, std::uint32_t root) -> const Away* {
-    if (!surveys.contains(database)) surveys[database] = survey(at(database), cluster(), type);
-    const auto found = surveys[database].away.find(root);
-    return found == surveys[database].away.end() ? nullptr : &found->second;
-  };
-  std::map<std::uint32_t, std::set<std::uint32_t>> leases;
-  const auto has_lease = [&](std::uint32_t database, std::uint32_t root) {
-    if (!leases.contains(database))
-      leases[database] = leased_roots(at(database), surveys.at(database).type);
-    return leases[database].contains(root);
+  std::map<std::uint32_t, Holding> holdings;
+  const auto holding = [&](std::uint32_t database) -> const Holding& {
+    return holdings.try_emplace(database, *this, database, type).first->second;
   };
   Search search{type};
+  const auto find = [&](std::uint32_t home, std::uint32_t root) -> std::optional<std::uint32_t> {
+    std::uint32_t former = home;
+    std::uint64_t ticket = 0;
+    for (std::size_t hops = 0; hops <= 2 * kDatabasesMax && lists(home); ++hops) {
+      const Holding& here = holding(home);
+      const auto away = here.found.away.find(root);
+      if (away == here.found.away.end())
+        return here.has_lost(root, holding(former)) ? std::nullopt : std::optional(home);
+      if (away->second.arriving && away->second.ticket == ticket) {
+        search.arrivals.emplace(home, ticket);
+        return home;
+      }
+      ticket = away->second.arriving ? 0 : away->second.ticket;
+      former = std::exchange(home, away->second.database);
+    }
+    return std::nullopt;
+  };
   for (const std::uint32_t root : roots) {
     std::uint32_t& listed = directory_.types.at(type).at(root);
-    std::uint32_t home = listed;
-    std::uint64_t ticket = 0;
-    bool left_with_lease = false;
-    for (std::size_t hops = 0; const Away* away = away_from(home, root); ++hops) {
-      if (away->arriving && away->ticket == ticket) {
-        search.arrivals.emplace(home, ticket);
-        break;
-      }
-      if (hops > 2 * kDatabasesMax) {
-        search.homeless.insert(root);
-        break;
-      }
-      ticket = away->arriving ? 0 : away->ticket;
-      left_with_lease = away->is_departure() && has_lease(home, root);
-      home = away->database;
+    std::optional<std::uint32_t> home = find(listed, root);
+    // A cut-over may have come between the reads.
+    if (!home && search.homeless.empty()) {
+      holdings.clear();
+      home = find(listed, root);
     }
-    // An added database has no `away` row for a shard whose arrival it has lost.
-    if (left_with_lease && !search.homeless.contains(root) && !has_lease(home, root))
-      search.homeless.insert(root);
-    if (!search.homeless.contains(root)) listed = home;
+    listed = home.value_or(listed);
+    if (!home) search.homeless.insert(root);
   }
   return search;
 }

@@ -56,6 +56,7 @@ class Fleet {
     std::string identity{};
   };
 
+  [[nodiscard]] bool lists(std::uint32_t number) const;
   std::unique_ptr<Link> connect(DriverOptions options);
   void lock_out_others(Link& link);
 
@@ -65,6 +66,18 @@ class Fleet {
   std::uint64_t loaded_version_ = 0, lost_version_ = 0;
   std::map<std::uint32_t, std::unique_ptr<Link>> links_;
   std::unique_ptr<Link> examined_;
+};
+
+// What one database has of a type.
+struct Holding {
+  Holding(Fleet& fleet, std::uint32_t number, const std::string& type);
+  // Whether `former` gave the shard away with a lease, and this one lacks that. An added database
+  // has no `away` row for a shard whose arrival it has lost. The first always has one.
+  [[nodiscard]] bool has_lost(std::uint32_t root, const Holding& former) const;
+
+  std::uint32_t database;
+  Survey found;
+  std::set<std::uint32_t> leased;  // see leased_roots
 };
 
 std::vector<std::uint32_t> roots_of(const Move& move);

@@ -124,7 +124,7 @@ std::uint64_t read_older_tool_version(const StoreOptions& first, const std::stri
   if (parse_store_url(first.url).driver != Driver::postgresql) return 0;
   DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
-  return DirectLink(options).directory().older_tool_version;
+  return DirectLink(options, Work::lookups).directory().older_tool_version;
 }
 
 void restore_settings(const StoreOptions& target, const std::string& cluster,
