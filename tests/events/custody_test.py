@@ -441,8 +441,9 @@ def test_shards_that_came_without_leases_are_a_trace(databases):
 def test_a_move_keeps_the_doubt_about_shards_that_may_get_their_first_lease_during_it(databases):
     databases.order("move", "brief", "--to", "second")
     subscribe(databases.first)
-    databases.postgres.sql("DELETE FROM shardbus.carried; DELETE FROM shardbus.leases",
-                           databases.second)
+    for url in (databases.first, databases.second):
+        databases.postgres.sql("DELETE FROM shardbus.carried; DELETE FROM shardbus.leases WHERE "
+                               "type = (SELECT type FROM shardbus.types WHERE name = 'brief')", url)
     databases.order("move", "brief", "--rollback")
     assert notices(databases.first) == DOUBTED
 
