@@ -60,6 +60,7 @@ class Subscriber:
                 assert time.monotonic() < deadline, f"only {len(self.events)} events have arrived"
             else:
                 self.events.append((topic.decode(), cursor.decode(), msgpack.unpackb(body)))
+                deadline = time.monotonic() + TIMEOUT
 
     def values(self, count):
         self.read_until(lambda: len(self.events) >= count)
