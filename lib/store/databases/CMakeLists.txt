@@ -6,5 +6,5 @@ if(SHARDBUS_POSTGRESQL_TARGET)
   shardbus_module(admin DEPS ${SHARDBUS_POSTGRESQL_TARGET}
     SOURCES admin.cpp change_log.cpp cut_over.cpp direct_link.cpp directory_table.cpp fleet.cpp
             removal.cpp replacement.cpp restoration.cpp row_table.cpp settings.cpp summaries.cpp
-            detach.cpp pairing.cpp surveyor.cpp survivors.cpp transfer.cpp)
+            detach.cpp homes.cpp pairing.cpp surveyor.cpp survivors.cpp transfer.cpp)
 endif()

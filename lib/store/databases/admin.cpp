@@ -1,6 +1,7 @@
 // The commands that change the directory. Each records its intent there before it touches a shard.
 #include <thread>
 
+#include "store/databases/homes.hpp"
 #include "store/databases/pairing.hpp"
 #include "store/databases/removal.hpp"
 #include "store/databases/routed.hpp"
@@ -147,7 +148,7 @@ class Admin final : public DatabaseAdmin {
 
   Directory directory() override {
     Fleet fleet(options_with(true), Work::lookups);
-    for (const auto& [type, move] : fleet.directory().moves) fleet.trace(type);
+    for (const auto& [type, move] : fleet.directory().moves) trace_move(fleet, type);
     return static_cast<const Directory&>(fleet.directory());
   }
 
@@ -200,7 +201,7 @@ class Admin final : public DatabaseAdmin {
                      std::to_string(listed.size() - 1) +
                      "; a split-off shard moves with its original");
     }
-    if (directory.types.contains(type)) fleet->follow(type, roots).require_homes();
+    if (directory.types.contains(type)) follow_shards(*fleet, type, roots).require_homes();
     const std::vector<std::uint32_t> homes = homes_of_type(*fleet, type);
     move.from = sources_of(directory, roots, listed, homes, move.to);
     if (move.from.empty()) refuse_command("these shards are already in database '" + to + "'");
@@ -217,7 +218,7 @@ class Admin final : public DatabaseAdmin {
               const Progress& progress) override {
     auto fleet = begin(options);
     if (move_on_record(fleet->directory(), type).finished()) return;
-    fleet->trace(type);
+    trace_move(*fleet, type);
     carry_out(std::move(fleet), type, options, progress);
   }
 
@@ -226,8 +227,8 @@ class Admin final : public DatabaseAdmin {
     auto fleet = begin(options);
     Move& move = move_on_record(fleet->directory(), type);
     if (move.phase == MovePhase::rolled_back) return;
-    if (move.finished()) fleet->follow(type, roots_of(move)).require_homes();
-    fleet->trace(type);
+    if (move.finished()) follow_shards(*fleet, type, roots_of(move)).require_homes();
+    trace_move(*fleet, type);
     for (const auto& [root, from] : move.from) {
       const std::uint32_t home = fleet->directory().home(type, root);
       if (!move.finished() || home == from || home == move.to) continue;
@@ -355,7 +356,7 @@ void Admin::transfer(std::unique_ptr<Fleet>& fleet, const Leg& leg, Pacer& pacer
     fleet = std::make_unique<Fleet>(options_);
     if (fleet->directory().version != version)
       fail(Errc::config_mismatch, "another command changed the directory of databases");
-    fleet->trace(leg.type);
+    trace_move(*fleet, leg.type);
     if (fleet->directory().home(leg.type, *leg.roots.begin()) == leg.to) return;
   }
 }
@@ -366,7 +367,7 @@ void Admin::drop(const std::string& type, const MoveOptions& options, const Prog
   const Move move = move_on_record(directory, type);
   if (!move.finished())
     refuse_command("the move of " + type + " is unfinished; use --resume or --rollback first");
-  fleet->follow(type, roots_of(move));
+  follow_shards(*fleet, type, roots_of(move));
   const std::vector<std::uint32_t> homes = directory.types.at(type);
   std::set<std::uint32_t> databases = databases_of(move);
   for (const auto& [root, from] : move.from) databases.insert(homes[root]);

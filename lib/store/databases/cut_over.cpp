@@ -4,6 +4,7 @@
 #include <random>
 #include <thread>
 
+#include "store/databases/homes.hpp"
 #include "store/postgresql/epoch_floor.hpp"
 #include "store/postgresql/older_moves.hpp"
 

@@ -1,13 +1,8 @@
 #include "store/databases/fleet.hpp"
 
-#include <ranges>
-
-#include <set>
-
 #include "base/hash.hpp"
 #include "store/databases/pairing.hpp"
 #include "store/databases/pools.hpp"
-#include "store/databases/routed.hpp"
 #include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
 
@@ -91,90 +86,6 @@ Connection& Fleet::examine(Database& database) {
   examined_->identity = postgresql::prepare_database(*examined_->db, check, {});
   database.identity = examined_->identity;
   return *examined_->db;
-}
-
-Holding::Holding(Fleet& fleet, std::uint32_t number, const std::string& type)
-    : database(number),
-      found(survey(fleet.at(number), fleet.cluster(), type)),
-      leased(leased_roots(fleet.at(number), found.type)) {}
-
-bool Holding::has_lost(std::uint32_t root, const Holding& former) const {
-  const auto left = former.found.away.find(root);
-  return database != 0 && !leased.contains(root) && former.leased.contains(root) &&
-         left != former.found.away.end() && left->second.is_departure();
-}
-
-Fleet::Search Fleet::follow(const std::string& type, const std::vector<std::uint32_t>& roots) {
-  std::map<std::uint32_t, Holding> holdings;
-  const auto holding = [&](std::uint32_t database) -> const Holding& {
-    return holdings.try_emplace(database, *this, database, type).first->second;
-  };
-  Search search{type};
-  const auto find = [&](std::uint32_t home, std::uint32_t root) -> std::optional<std::uint32_t> {
-    std::uint32_t former = home;
-    std::uint64_t ticket = 0;
-    for (std::size_t hops = 0; hops <= 2 * kDatabasesMax && lists(home); ++hops) {
-      const Holding& here = holding(home);
-      const auto away = here.found.away.find(root);
-      if (away == here.found.away.end())
-        return here.has_lost(root, holding(former)) ? std::nullopt : std::optional(home);
-      if (away->second.arriving && away->second.ticket == ticket) {
-        search.arrivals.emplace(home, ticket);
-        return home;
-      }
-      ticket = away->second.arriving ? 0 : away->second.ticket;
-      former = std::exchange(home, away->second.database);
-    }
-    return std::nullopt;
-  };
-  for (const std::uint32_t root : roots) {
-    std::uint32_t& listed = directory_.types.at(type).at(root);
-    std::optional<std::uint32_t> home = find(listed, root);
-    // A cut-over may have come between the reads.
-    if (!home && search.homeless.empty()) {
-      holdings.clear();
-      home = find(listed, root);
-    }
-    listed = home.value_or(listed);
-    if (!home) search.homeless.insert(root);
-  }
-  return search;
-}
-
-void Fleet::Search::require_homes() const {
-  if (homeless.empty()) return;
-  fail(Errc::store_corrupt,
-       "no database has shard " + std::to_string(*homeless.begin()) + " of " + type +
-           "; if one went back in time, drop it and use `store restore --database`");
-}
-
-void Fleet::trace(const std::string& type) {
-  const auto move = directory_.moves.find(type);
-  if (move == directory_.moves.end() || move->second.finished()) return;
-  const Search search = follow(type, roots_of(move->second));
-  search.require_homes();
-  if (options_.read_only) return;
-  for (const auto& [database, ticket] : search.arrivals)
-    admit(at(database), cluster(), type, ticket);
-}
-
-std::vector<std::uint32_t> roots_of(const Move& move) {
-  return move.from | std::views::keys | std::ranges::to<std::vector>();
-}
-
-std::vector<std::uint32_t> roots_below(std::size_t count) {
-  return std::views::iota(0U, static_cast<std::uint32_t>(count)) | std::ranges::to<std::vector>();
-}
-
-Directory locate_shards(const StoreOptions& first, const std::string& cluster) {
-  DriverOptions options = options_for_first(first, cluster);
-  options.read_only = true;
-  Fleet fleet(options, Work::lookups);
-  for (const auto& [type, homes] : fleet.directory().types) {
-    fleet.trace(type);
-    fleet.follow(type, roots_below(homes.size()));
-  }
-  return static_cast<const Directory&>(fleet.directory());
 }
 
 bool roll_back_if_locked(Connection& db) {

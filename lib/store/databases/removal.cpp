@@ -5,6 +5,7 @@
 
 #include "store/databases/change_log.hpp"
 #include "store/databases/cut_over.hpp"
+#include "store/databases/homes.hpp"
 #include "store/databases/survivors.hpp"
 
 namespace shardbus::store::databases {
@@ -77,7 +78,7 @@ void trace_moves(Fleet& fleet, std::uint32_t lost) {
     try {
       if (!involves(move, lost)) continue;
       note_arrivals(fleet, type, lost);
-      fleet.trace(type);
+      trace_move(fleet, type);
     } catch (const ResultError& error) {
       fail(error.status().code(), "a database that may have shards of " + type +
                                       " is needed to finish its move: " + error.status().text());
