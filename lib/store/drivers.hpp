@@ -1,6 +1,7 @@
 // The entry points of the SQL drivers, which exist only if they were built. All throw ResultError.
 #pragma once
 
+#include <functional>
 #include <stop_token>
 
 #include "shardbus/store.hpp"
@@ -8,6 +9,9 @@
 namespace shardbus::store {
 
 class History;
+namespace postgresql {
+class Connection;
+}
 
 // See StoreOptions::breaker_failures.
 struct BreakerOptions {
@@ -34,6 +38,9 @@ struct DriverOptions {
   std::stop_token stop{};
   int stop_descriptor = -1;
   bool refuses_pooler = false;
+  // PostgreSQL calls it before each request for leases, with that connection and its server's run.
+  // An error that it throws fails the request.
+  std::function<void(postgresql::Connection&, std::uint64_t)> before_grant{};
 };
 
 std::shared_ptr<Store> open_sqlite(DriverOptions options, LogSink log);

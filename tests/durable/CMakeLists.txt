@@ -4,6 +4,7 @@ set(SHARDBUS_SCRIPT_NEEDS shardbusd shardbusctl)
 shardbus_python_test(durable databases SCRIPT backup_test.py databases_test.py removal_test.py
                      COST 60)
 shardbus_python_test(durable forgotten_moves SCRIPT forgotten_moves_test.py COST 40)
+shardbus_python_test(durable lost_departures SCRIPT lost_departures_test.py COST 30)
 shardbus_python_test(durable autopilot SCRIPT autopilot_test.py tags_test.py COST 35)
 shardbus_python_test(durable linearizability SCRIPT linearizability_test.py FULL)
 shardbus_python_test(durable failover SCRIPT failover_test.py)

@@ -92,7 +92,7 @@ void copy_table(const Snapshot& snapshot, std::size_t index, const Selection& se
 
 Whereabouts locate_databases(const StoreOptions& options, const std::string& cluster) {
   Directory directory = read_directory(options.url, cluster).value();
-  if (!directory.types.empty()) {
+  if (directory.databases.size() > 1) {
     directory = databases::locate_shards(options, cluster);
     directory.databases.front().url = options.url;
   }

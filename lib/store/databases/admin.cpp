@@ -292,6 +292,7 @@ class Admin final : public DatabaseAdmin {
     auto fleet = std::make_unique<Fleet>(options_with(options.dry_run));
     if (options.version && *options.version != fleet->directory().version)
       fail(Errc::config_mismatch, "another command changed the directory of databases");
+    recover_lost_moves(*fleet);
     return fleet;
   }
 

@@ -29,12 +29,6 @@ constexpr const char* kAdmitSql = R"(
   WHERE $3 >= $4::bigint GROUP BY root HAVING bool_or(is_admitted)
   ON CONFLICT (type, shard) DO UPDATE SET last_epoch = excluded.last_epoch)";
 
-std::uint32_t shards_of_layout(const std::string& layout) {
-  std::uint32_t count = 0;
-  std::from_chars(layout.data(), layout.data() + layout.size(), count);
-  return count <= kFamilyStride && layout == std::to_string(count) + " shards" ? count : 0;
-}
-
 std::pair<Survey, Carried> read_survey(Rows rows) {
   Survey found;
   Carried carried;
@@ -51,6 +45,12 @@ std::pair<Survey, Carried> read_survey(Rows rows) {
 }
 
 }  // namespace
+
+std::uint32_t shards_of_layout(const std::string& layout) {
+  std::uint32_t count = 0;
+  std::from_chars(layout.data(), layout.data() + layout.size(), count);
+  return count <= kFamilyStride && layout == std::to_string(count) + " shards" ? count : 0;
+}
 
 Survey survey(Connection& db, const std::string& cluster, const std::string& type) {
   return read_survey(db.query(kSurveySql, {cluster, type, 0})).first;

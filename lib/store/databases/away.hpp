@@ -40,6 +40,9 @@ inline bool is_moved_error(const Status& error) {
   return error.cause() == postgresql::kCauseShardMoved;
 }
 
+// 0 unless the layout uses the standard hash.
+std::uint32_t shards_of_layout(const std::string& layout);
+
 Survey survey(Connection& db, const std::string& cluster, const std::string& type);
 // The roots of the families that were ever leased there, or that have come with a lease.
 std::set<std::uint32_t> leased_roots(Connection& db, std::int64_t type);

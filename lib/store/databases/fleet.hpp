@@ -17,7 +17,7 @@ class Fleet {
   explicit Fleet(const DriverOptions& first, Work work = Work::any);
 
   [[nodiscard]] const std::string& cluster() const { return options_.cluster; }
-  [[nodiscard]] bool is_read_only() const { return options_.read_only; }
+  [[nodiscard]] const DriverOptions& options() const { return options_; }
   [[nodiscard]] DirectoryRecord& directory() { return directory_; }
   // Running nodes adopt only a version above theirs, which a failover may have lost. The copies in
   // the databases that were contacted tell how high that was.

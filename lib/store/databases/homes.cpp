@@ -2,10 +2,33 @@
 
 #include <ranges>
 
+#include "store/databases/lost_moves.hpp"
 #include "store/databases/pools.hpp"
 #include "store/databases/routed.hpp"
 
 namespace shardbus::store::databases {
+namespace {
+
+// `on_error` gets the errors of added databases.
+void recover_moves_to_added(Fleet& fleet, const std::function<void(const ResultError&)>& on_error) {
+  if (!has_epoch_floor(fleet.at(0))) return;
+  for (std::uint32_t number = 1; number < fleet.directory().databases.size(); ++number) {
+    ArrivalsByType arrivals;
+    try {
+      if (fleet.lists(number)) arrivals = read_arrivals(fleet.at(number), fleet.cluster());
+    } catch (const ResultError& error) {
+      on_error(error);
+    }
+    for (const LostMove& move : find_lost_moves(fleet.at(0), fleet.cluster(), arrivals)) {
+      record_lost_move(fleet.directory(), move, number);
+      if (fleet.options().read_only || move.unused.epochs.empty()) continue;
+      fleet.save();
+      repeat_departure(fleet.at(0), fleet.options(), move, number);
+    }
+  }
+}
+
+}  // namespace
 
 Holding::Holding(Fleet& fleet, std::uint32_t number, const std::string& type)
     : database(number),
@@ -68,9 +91,14 @@ void trace_move(Fleet& fleet, const std::string& type) {
   if (move == fleet.directory().moves.end() || move->second.finished()) return;
   const HomeSearch search = follow_shards(fleet, type, roots_of(move->second));
   search.require_homes();
-  if (fleet.is_read_only()) return;
+  if (fleet.options().read_only) return;
   for (const auto& [database, ticket] : search.arrivals)
     admit(fleet.at(database), fleet.cluster(), type, ticket);
+}
+
+// Commands must work during an outage.
+void recover_lost_moves(Fleet& fleet) {
+  recover_moves_to_added(fleet, [](const ResultError&) {});
 }
 
 std::vector<std::uint32_t> roots_of(const Move& move) {
@@ -85,6 +113,11 @@ Directory locate_shards(const StoreOptions& first, const std::string& cluster) {
   DriverOptions options = options_for_first(first, cluster);
   options.read_only = true;
   Fleet fleet(options, Work::lookups);
+  // An outage may be over by the time of the snapshot, which itself reports the other errors.
+  recover_moves_to_added(fleet, [](const ResultError& error) {
+    const Errc code = error.status().code();
+    if (code == Errc::store_unavailable || code == Errc::unknown_outcome) throw error;
+  });
   for (const auto& [type, homes] : fleet.directory().types) {
     trace_move(fleet, type);
     follow_shards(fleet, type, roots_below(homes.size()));

@@ -36,6 +36,9 @@ HomeSearch follow_shards(Fleet& fleet, const std::string& type,
 // Follows the shards of a move that has not finished. Unless the fleet is read-only, it also lets
 // their targets serve them.
 void trace_move(Fleet& fleet, const std::string& type);
+// Repeats the moves that the first database has lost, to those added ones that answer; see
+// lost_moves.hpp. A read-only fleet only corrects its directory, in memory.
+void recover_lost_moves(Fleet& fleet);
 
 std::vector<std::uint32_t> roots_of(const Move& move);
 std::vector<std::uint32_t> roots_below(std::size_t count);

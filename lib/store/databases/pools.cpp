@@ -1,5 +1,6 @@
 #include "store/databases/pools.hpp"
 
+#include "base/model/server_mark.hpp"
 #include "store/databases/pairing.hpp"
 #include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
@@ -94,15 +95,23 @@ void Pools::connect(const std::vector<Database>& databases) {
 }
 
 // The first database may be down by the time that this one comes up, so its run is remembered.
-void Pools::require_pairing(const Database& database, const DriverOptions& options) {
+void Pools::require_pairing(std::uint32_t number, const Database& database,
+                            const DriverOptions& options) {
   const auto connect_first = [this] {
     auto db = postgresql::Hosts(options_).connect_to_newest().connection;
     first_run_ = postgresql::identify(*db, options_).run;
     return db;
   };
+  if (first_run_ == 0) first_run_ = first_run();
   if (first_run_ == 0) connect_first();
   const auto added = postgresql::Hosts(options).connect_to_newest().connection;
-  if (read_pairing(*added, database.identity, options_).run == first_run_) return;
+  const Pairing known = read_pairing(*added, database.identity, options_);
+  if (known.run == first_run_) return;
+  {
+    // Without a mark, the check may take a whole lease time.
+    const std::lock_guard lock(mutex_);
+    if (!closed_) slots_[number].answered = known.mark_ms != 0;
+  }
   if (postgresql::schema_version(*added) > 1)
     PairingCheck(*connect_first(), *added, database, options_).require();
 }
@@ -143,7 +152,7 @@ void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr
   std::string error;
   try {
     DriverOptions options = options_for(database, options_);
-    require_pairing(database, options);
+    require_pairing(number, database, options);
     options.history = std::move(history);
     options.identity = database.identity;
     options.lineage = first_identity_ + "/" + std::to_string(number);
@@ -165,7 +174,7 @@ void Pools::open(std::uint32_t number, const Database& database, std::shared_ptr
     if (!closed_) {
       Slot& slot = slots_[number];
       is_news = std::exchange(slot.error, error) != error;
-      slot.opening = false;
+      slot.opening = slot.answered = false;
       if (error.empty()) {
         std::swap(slot.store, pool);
         slot.url = database.url;
@@ -211,6 +220,8 @@ void Pools::log(LogLevel level, std::string_view event, std::string_view text) {
 void Pools::await(milliseconds limit) {
   std::unique_lock lock(mutex_);
   changed_.wait_for(lock, limit, [this] { return std::ranges::none_of(slots_, &Slot::opening); });
+  // After a failover, that takes as long as the former primary is waited for.
+  changed_.wait(lock, [this] { return std::ranges::none_of(slots_, &Slot::answered); });
 }
 
 void Pools::close() {
@@ -236,6 +247,12 @@ std::vector<std::uint32_t> Pools::numbers() const {
     if (!slots_[number].removed) numbers.push_back(number);
   }
   return numbers;
+}
+
+std::uint64_t Pools::first_run() const {
+  const auto witness = std::dynamic_pointer_cast<ServerWitness>(at(0));
+  const auto marks = witness ? witness->own_servers() : std::vector<ServerMark>();
+  return marks.empty() ? 0 : marks.front().run;
 }
 
 std::shared_ptr<SessionStore> Pools::at(std::uint32_t number) const {

@@ -21,13 +21,17 @@ class Pools : public std::enable_shared_from_this<Pools> {
   void connect(const std::vector<Database>& databases);
   // Shows the open ones that their first database is still this one; see pairing.hpp.
   void advance_pairings();
-  // Until each of those attempts has ended, or the limit.
+  // Until each of those attempts has ended. The limit applies to the databases that do not answer.
   void await(milliseconds limit);
   // Ends the open calls. Not from one of their callbacks.
   void close();
+  // It does nothing once the pools are closed.
+  void log(LogLevel level, std::string_view event, std::string_view text);
 
   // Ascending, without removed databases. The first is always among them.
   [[nodiscard]] std::vector<std::uint32_t> numbers() const;
+  // Of the server that the first database's pool has admitted last; 0 if it is read-only.
+  [[nodiscard]] std::uint64_t first_run() const;
   // One that is not open fails every call. Keep it only for the length of a call.
   [[nodiscard]] std::shared_ptr<SessionStore> at(std::uint32_t number) const;
 
@@ -62,17 +66,18 @@ class Pools : public std::enable_shared_from_this<Pools> {
     std::string identity{};  // likewise
     std::string error = "connecting";
     bool opening = false;
+    bool answered = false;  // the attempt has reached it, and is checking a new first server
     bool removed = false;
     bool pairing = false;  // its mark is being advanced
     std::shared_ptr<History> history = std::make_shared<History>();
   };
 
   void open(std::uint32_t number, const Database& database, std::shared_ptr<History> history);
-  void require_pairing(const Database& database, const DriverOptions& options);
+  void require_pairing(std::uint32_t number, const Database& database,
+                       const DriverOptions& options);
   void advance_pairing_of(std::uint32_t number, const std::string& identity);
   void retire(std::uint32_t number);
   void end_retired(std::shared_ptr<SessionStore> pool);
-  void log(LogLevel level, std::string_view event, std::string_view text);
 
   const DriverOptions options_;
   const std::string first_identity_;

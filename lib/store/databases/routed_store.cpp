@@ -5,6 +5,7 @@
 #include "store/custody.hpp"
 #include "store/databases/away.hpp"
 #include "store/databases/directory_table.hpp"
+#include "store/databases/move_recovery.hpp"
 #include "store/databases/routed.hpp"
 #include "store/databases/routing.hpp"
 #include "transport/threads.hpp"
@@ -48,6 +49,17 @@ Store::Done<std::vector<std::uint64_t>> then_sum(Store::Done<std::uint64_t> done
     for (const std::uint64_t part : *parts) sum += part;
     done(sum);
   };
+}
+
+// Calls `begin(done)`, and waits for that.
+template <class Begin>
+Result<bool> outcome_of(const Begin& begin) {
+  std::promise<Result<bool>> promise;
+  auto outcome = promise.get_future();
+  begin([kept = std::move(promise)](Result<bool> result) mutable {
+    kept.set_value(std::move(result));
+  });
+  return outcome.get();
 }
 
 HomeList distinct_homes(const HomeList& homes) {
@@ -149,19 +161,27 @@ class RoutedStore final : public Store,
   }
 
   // A database that does not answer delays the start by `timeout`, but does not prevent it.
-  void start(const DriverOptions& options) {
-    std::promise<Result<bool>> promise;
-    auto refreshed = promise.get_future();
-    routing_->refresh([kept = std::move(promise)](Result<bool> result) mutable {
-      kept.set_value(std::move(result));
-    });
-    if (const Result<bool> result = refreshed.get(); !result) throw ResultError(result.error());
+  void start(const DriverOptions& options, const std::shared_ptr<MoveRecovery>& recovery) {
+    const auto refresh = [this](Done<bool> done) { routing_->refresh(std::move(done)); };
+    if (const Result<bool> result = outcome_of(refresh); !result) throw ResultError(result.error());
     routing_->check_first(pools().at(0)->describe());
     pools().await(options.timeout);
-    watcher_ = transport::start_thread("sb-store-watch", [this] {
+    const auto compare = [recovery, run = pools().first_run()](Connection& first) {
+      recovery->compare_all(first, run);
+      return true;
+    };
+    const auto recover = [&](Done<bool> done) {
+      pools().run<bool>(0, CallKind::repartition, compare, std::move(done));
+    };
+    // This is for reads without a lease. If it fails, the first request for one repeats it.
+    if (!options.read_only && pools().numbers().size() > 1 && outcome_of(recover))
+      static_cast<void>(outcome_of(refresh));
+    watcher_ = transport::start_thread("sb-store-watch", [this, recovery] {
       const std::future<void> closed = closing_.get_future();
-      while (closed.wait_for(milliseconds(500)) == std::future_status::timeout)
+      while (closed.wait_for(milliseconds(500)) == std::future_status::timeout) {
+        recovery->maintain();
         routing_->maintain();
+      }
     });
   }
 
@@ -491,11 +511,20 @@ class RoutedStore final : public Store,
 }  // namespace
 
 std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& log) {
-  std::shared_ptr<Store> first = open_postgresql(options, log);
+  // The recovery owns the pools, so they must not own it.
+  const auto slot = std::make_shared<std::weak_ptr<MoveRecovery>>();
+  DriverOptions of_first = options;
+  of_first.before_grant = [slot](Connection& db, std::uint64_t run) {
+    if (const auto recovery = slot->lock()) recovery->compare_all(db, run);
+  };
+  std::shared_ptr<Store> first = open_postgresql(std::move(of_first), log);
   if (first->describe().schema < 2) return first;  // opened read-only; it has no directory
   auto pools = std::make_shared<Pools>(std::move(first), options, log);
-  auto store = std::make_shared<RoutedStore>(std::make_shared<Routing>(std::move(pools), options));
-  store->start(options);
+  const auto routing = std::make_shared<Routing>(std::move(pools), options);
+  const auto recovery = std::make_shared<MoveRecovery>(routing, options);
+  *slot = recovery;
+  auto store = std::make_shared<RoutedStore>(routing);
+  store->start(options, recovery);
   return store;
 }
 

@@ -117,6 +117,11 @@ void Routing::announce(std::uint64_t owner) {
   owners_.push_back(owner);
 }
 
+std::vector<Database> Routing::databases() const {
+  const std::lock_guard lock(mutex_);
+  return directory_.databases;
+}
+
 bool Routing::lists(const std::string& type) const {
   const std::lock_guard lock(mutex_);
   return places_.contains(type);

@@ -25,6 +25,8 @@ class Routing : public std::enable_shared_from_this<Routing> {
   // Throws ResultError if this is another database of the cluster.
   void check_first(const Description& first) const;
 
+  // Of the newest directory that this process has seen, which a failover may since have lost.
+  [[nodiscard]] std::vector<Database> databases() const;
   [[nodiscard]] bool lists(const std::string& type) const;
   // 0 unless the type is listed.
   [[nodiscard]] std::uint32_t roots(const std::string& type) const;

@@ -71,6 +71,7 @@ class ServerSession final : public Session {
   Store::Timed<Lease> acquire(const Owner& owner, milliseconds duration,
                               const std::vector<LeaseRequest>& requests) override {
     verify_database(*db_, options_, identity_);
+    if (options_.before_grant) options_.before_grant(*db_, run_);
     RowArray rows(row_types_, "mapped_request");
     for (const LeaseRequest& one : requests) {
       rows.add({ensure_type(one.type), one.shard, one.displace, one.pinned, one.layout,
