@@ -28,7 +28,7 @@ struct DriverOptions {
   milliseconds timeout{};
   milliseconds operation_retention{};
   bool read_only = false;
-  // For an added database, whose history outlasts a change of its URL and a restore.
+  // Empty: a new one. That of an added database outlasts a change of its URL and a restore.
   std::shared_ptr<History> history{};
   // Only an added database has one. A server with another one is kept out of that history.
   std::string identity{};

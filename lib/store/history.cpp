@@ -160,6 +160,11 @@ std::uint64_t History::next_renewal() {
   return ++renewals_;
 }
 
+std::uint64_t History::run() const {
+  const std::lock_guard lock(mutex_);
+  return run_;
+}
+
 bool History::is_current(std::uint64_t run) const {
   const std::lock_guard lock(mutex_);
   return run == run_;

@@ -64,6 +64,8 @@ class History {
 
   [[nodiscard]] std::uint64_t renewer() const { return renewer_; }
   std::uint64_t next_renewal();
+  // The one that was admitted last, or 0.
+  [[nodiscard]] std::uint64_t run() const;
   [[nodiscard]] bool is_current(std::uint64_t run) const;
   // With the commit that was last found missing, or else the last renewal. Its database is 0.
   [[nodiscard]] Timeline timeline(std::int64_t now_ms) const;

@@ -3,6 +3,7 @@
 import contextlib
 import types
 
+import msgpack
 import pytest
 from counter_load import HALF, ONE, RETRY, ask_all, ids
 from daemons import PATIENCE, ctl_json
@@ -51,6 +52,21 @@ def fixture_stopped(start, database, tool):
     assert node.stop() == 0
     database.fail_over()
     return node
+
+
+@contextlib.contextmanager
+def outage_of(server):
+    server.stop()
+    try:
+        yield
+    finally:
+        server.start()
+
+
+def await_both_comparisons(tool):
+    """That of the background, and that of a request for leases. A lock must hold them up."""
+    waiting = "SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+    wait_until(lambda: len(sql(tool.second, waiting)) > 1, "two comparisons wait")
 
 
 def revision_in_backup(tool, folder):
@@ -122,8 +138,7 @@ def test_an_owner_that_has_missed_the_cut_over_does_not_lease_the_old_copy(start
     # The comparison in the background must not be what comes first.
     with tool.second.server.transaction("LOCK TABLE shardbus.carried", tool.second.url):
         node.resume()
-        waiting = "SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
-        wait_until(lambda: len(sql(tool.second, waiting)) > 1, "the request for leases waits too")
+        await_both_comparisons(tool)
     assert {ask.result() for ask in asks} == {1}
     assert add(node) == {2}
     assert not node.logged("store.move_lost")
@@ -188,9 +203,7 @@ def test_nodes_that_start_together_recover_many_entities(start, database, tool):
 
 @pytest.mark.full
 def test_a_copy_that_was_used_meanwhile_is_kept_and_reported(stopped, database, tool, tmp_path):
-    with contextlib.ExitStack() as outage:
-        tool.second.server.stop()
-        outage.callback(tool.second.server.start)
+    with outage_of(tool.second.server):
         stopped.start()
         assert add(stopped) == {2}
     stopped.daemon.wait_for_log("store.move_lost")
@@ -243,6 +256,7 @@ def test_nothing_is_given_away_if_a_lease_may_have_outlasted_the_loss(stopped, d
     stopped.start()
     stopped.daemon.wait_for_log("store.move_lost")
     assert sql(database, "SELECT root FROM shardbus.away") == []
+    assert add(stopped) == {2} and stopped.logged("store.move_lost") == 1
 
 
 @pytest.mark.full
@@ -259,3 +273,40 @@ def test_an_accepted_snapshot_is_recovered_like_a_failover(start, database, seve
     several.store("accept")
     node.start()
     assert add(node) == {3}
+
+
+@pytest.mark.full
+def test_a_directory_that_is_too_new_does_not_hold_up_leases(start, database, tool):
+    tool.store("migrate")
+    tool.add()
+    node = start(1, *SHORT_LEASE)[1]
+    assert add(node) == {1}
+    sql(database, "UPDATE shardbus.directory SET version = version + 1, "
+                  f"content = decode('{msgpack.packb({'format': 99}).hex()}', 'hex')")
+    database.switch_over()
+    assert add(node) == {2}
+
+
+@pytest.mark.full
+def test_an_added_database_opens_while_first_is_down(start, database, tool):
+    node = start(1, *SHORT_LEASE)[1]
+    tool.add()
+    move_unreplicated(node, database, tool)
+    assert node.stop() == 0
+    with outage_of(tool.second.server):
+        node.start()
+        database.server.kill()
+    assert add(node) == {3}
+
+
+@pytest.mark.full
+def test_a_stop_does_not_wait_for_a_comparison(start, database, tool):
+    tool.store("migrate")
+    tool.add()
+    node = start(1, "--store-timeout", "10m", "--leave-timeout", "1s")[1]
+    assert add(node) == {1}
+    with tool.second.server.transaction("LOCK TABLE shardbus.carried", tool.second.url):
+        database.switch_over()
+        node.client.entity("counter", NAMES[0]).ask_future("get", None, PATIENCE, retry=RETRY)
+        await_both_comparisons(tool)
+        assert node.stop() > 0, "it ends by itself, and reports the ask that it has left"

@@ -10,14 +10,14 @@ namespace shardbus::store::databases {
 namespace {
 
 // `on_error` gets the errors of added databases.
-void recover_moves_to_added(Fleet& fleet, const std::function<void(const ResultError&)>& on_error) {
+void recover_moves_to_added(Fleet& fleet, const std::function<void(const Status&)>& on_error) {
   if (!has_epoch_floor(fleet.at(0))) return;
   for (std::uint32_t number = 1; number < fleet.directory().databases.size(); ++number) {
     ArrivalsByType arrivals;
     try {
       if (fleet.lists(number)) arrivals = read_arrivals(fleet.at(number), fleet.cluster());
     } catch (const ResultError& error) {
-      on_error(error);
+      on_error(error.status());
     }
     for (const LostMove& move : find_lost_moves(fleet.at(0), fleet.cluster(), arrivals)) {
       record_lost_move(fleet.directory(), move, number);
@@ -98,7 +98,7 @@ void trace_move(Fleet& fleet, const std::string& type) {
 
 // Commands must work during an outage.
 void recover_lost_moves(Fleet& fleet) {
-  recover_moves_to_added(fleet, [](const ResultError&) {});
+  recover_moves_to_added(fleet, [](const Status&) {});
 }
 
 std::vector<std::uint32_t> roots_of(const Move& move) {
@@ -114,9 +114,9 @@ Directory locate_shards(const StoreOptions& first, const std::string& cluster) {
   options.read_only = true;
   Fleet fleet(options, Work::lookups);
   // An outage may be over by the time of the snapshot, which itself reports the other errors.
-  recover_moves_to_added(fleet, [](const ResultError& error) {
-    const Errc code = error.status().code();
-    if (code == Errc::store_unavailable || code == Errc::unknown_outcome) throw error;
+  recover_moves_to_added(fleet, [](const Status& error) {
+    if (error.code() == Errc::store_unavailable || error.code() == Errc::unknown_outcome)
+      throw ResultError(error);
   });
   for (const auto& [type, homes] : fleet.directory().types) {
     trace_move(fleet, type);

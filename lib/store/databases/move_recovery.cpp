@@ -1,9 +1,27 @@
 #include "store/databases/move_recovery.hpp"
 
+#include <algorithm>
 #include <future>
 
 namespace shardbus::store::databases {
 namespace {
+
+// Nothing if it is damaged or too new.
+std::optional<DirectoryRecord> readable_directory(Connection& db, const std::string& cluster) {
+  try {
+    return load_directory(db, cluster);
+  } catch (const ResultError& error) {
+    const Errc code = error.status().code();
+    if (code != Errc::store_corrupt && code != Errc::version_mismatch) throw;
+    return std::nullopt;
+  }
+}
+
+bool is_listed(const Directory& directory, const Database& database) {
+  return !database.removed() && std::ranges::any_of(directory.databases, [&](const Database& one) {
+    return one.name == database.name || one.identity == database.identity;
+  });
+}
 
 // False if another process has stored one since it was loaded.
 bool try_store_directory(Connection& db, const std::string& cluster, DirectoryRecord& directory) {
@@ -31,8 +49,11 @@ void MoveRecovery::compare_all(Connection& first, std::uint64_t run) {
       kept.set_value(std::move(arrivals));
     });
   }
+  const auto deadline = std::chrono::steady_clock::now() + options_.timeout;
   for (auto& [number, future] : reads) {
-    if (const Result<ArrivalsByType> found = future.get()) compare(first, run, number, *found);
+    if (future.wait_until(deadline) == std::future_status::ready) {
+      if (const Result<ArrivalsByType> found = future.get()) compare(first, run, number, *found);
+    }
     with(number, [run](Comparison& last) { last.tried_in = run; });
   }
 }
@@ -85,7 +106,9 @@ void MoveRecovery::compare(Connection& first, std::uint64_t run, std::uint32_t n
     log(LogLevel::error, "store.move_lost", number,
         fields(move, move.contested.size()) +
             " error=the first database has lost their move, and its old copy may have been used; "
-            "stop the nodes, and rebuild it with `store restore --database first`");
+            "stop the nodes, keep the copy that has the newest rows, and replace the other "
+            "database "
+            "with `store restore --database`");
   }
 }
 
@@ -94,16 +117,21 @@ std::vector<LostMove> MoveRecovery::correct_directory(Connection& first, std::ui
                                                       const ArrivalsByType& arrivals) {
   const std::vector<Database> known = routing_->databases();
   while (true) {
-    const DirectoryRecord stored = load_directory(first, options_.cluster);
-    DirectoryRecord directory = stored;
+    const std::optional<DirectoryRecord> stored = readable_directory(first, options_.cluster);
+    // The `away` rows decide where a shard is, so the departure does without it.
+    if (!stored) return find_lost_moves(first, options_.cluster, arrivals);
+    DirectoryRecord directory = *stored;
+    const auto listed = static_cast<std::uint32_t>(stored->databases.size());
     // The list never gets shorter, except by a lost `store add`.
-    for (std::size_t lost = stored.databases.size(); lost <= number; ++lost)
-      directory.databases.push_back(known.at(lost));
+    for (std::uint32_t lost = listed; lost <= number; ++lost) {
+      if (is_listed(*stored, known.at(lost))) return {};  // It was added again since.
+      directory.databases.push_back(known[lost]);
+    }
     if (directory.databases[number].identity != known.at(number).identity) return {};
     std::vector<LostMove> moves = find_lost_moves(first, options_.cluster, arrivals);
     for (const LostMove& move : moves) record_lost_move(directory, move, number);
-    if (directory != stored && !try_store_directory(first, options_.cluster, directory)) continue;
-    for (auto lost = static_cast<std::uint32_t>(stored.databases.size()); lost <= number; ++lost) {
+    if (directory != *stored && !try_store_directory(first, options_.cluster, directory)) continue;
+    for (std::uint32_t lost = listed; lost <= number; ++lost) {
       if (lost != 0 && !known[lost].removed()) log(LogLevel::warn, "store.relisted", lost, "");
     }
     return moves;

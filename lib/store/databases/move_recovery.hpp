@@ -13,8 +13,8 @@ class MoveRecovery : public std::enable_shared_from_this<MoveRecovery> {
   MoveRecovery(std::shared_ptr<Routing> routing, DriverOptions options)
       : routing_(std::move(routing)), options_(std::move(options)) {}
 
-  // On a thread of the first database's pool. It waits for each added database once in a run, and
-  // passes over those that fail. Errors of the first are thrown as ResultError.
+  // On a thread of the first database's pool. Once in a run, it waits up to the timeout for the
+  // added ones, and passes over those that fail. Errors of the first are thrown as ResultError.
   void compare_all(Connection& first, std::uint64_t run);
   // Begins the comparisons that are due, also those that have failed. It does not block.
   void maintain();

@@ -1,6 +1,7 @@
 #include "store/databases/pools.hpp"
 
-#include "base/model/server_mark.hpp"
+#include <ranges>
+
 #include "store/databases/pairing.hpp"
 #include "store/postgresql/hosts.hpp"
 #include "store/postgresql/schema.hpp"
@@ -62,9 +63,11 @@ void require_identity(const Database& database, const std::string& identity) {
                                   "use `store restore --database` or `store remove --lost`");
 }
 
-Pools::Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log)
+Pools::Pools(std::shared_ptr<Store> first, std::shared_ptr<History> history, DriverOptions options,
+             LogSink log)
     : options_(std::move(options)),
       first_identity_(first->describe().identity),
+      first_history_(std::move(history)),
       log_(std::move(log)),
       slots_{{std::static_pointer_cast<SessionStore>(std::move(first))}} {}
 
@@ -231,7 +234,8 @@ void Pools::close() {
     closed_ = true;
     slots.swap(slots_);
   }
-  for (Slot& slot : slots) destroy_pool(std::move(slot.store));
+  // The first is last, because one of its threads may be waiting for a call of another.
+  for (Slot& slot : slots | std::views::reverse) destroy_pool(std::move(slot.store));
   {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return retiring_ == 0; });
@@ -247,12 +251,6 @@ std::vector<std::uint32_t> Pools::numbers() const {
     if (!slots_[number].removed) numbers.push_back(number);
   }
   return numbers;
-}
-
-std::uint64_t Pools::first_run() const {
-  const auto witness = std::dynamic_pointer_cast<ServerWitness>(at(0));
-  const auto marks = witness ? witness->own_servers() : std::vector<ServerMark>();
-  return marks.empty() ? 0 : marks.front().run;
 }
 
 std::shared_ptr<SessionStore> Pools::at(std::uint32_t number) const {

@@ -14,7 +14,9 @@ namespace shardbus::store::databases {
 // Threads: safe from any.
 class Pools : public std::enable_shared_from_this<Pools> {
  public:
-  Pools(std::shared_ptr<Store> first, DriverOptions options, LogSink log);
+  // `history` is the one that `first` was opened with.
+  Pools(std::shared_ptr<Store> first, std::shared_ptr<History> history, DriverOptions options,
+        LogSink log);
 
   // Starts opening those that are not open at their URL, and closing those that were removed
   // or that a restore has replaced. Gives the open ones their pool size.
@@ -31,7 +33,7 @@ class Pools : public std::enable_shared_from_this<Pools> {
   // Ascending, without removed databases. The first is always among them.
   [[nodiscard]] std::vector<std::uint32_t> numbers() const;
   // Of the server that the first database's pool has admitted last; 0 if it is read-only.
-  [[nodiscard]] std::uint64_t first_run() const;
+  [[nodiscard]] std::uint64_t first_run() const { return first_history_->run(); }
   // One that is not open fails every call. Keep it only for the length of a call.
   [[nodiscard]] std::shared_ptr<SessionStore> at(std::uint32_t number) const;
 
@@ -81,6 +83,7 @@ class Pools : public std::enable_shared_from_this<Pools> {
 
   const DriverOptions options_;
   const std::string first_identity_;
+  const std::shared_ptr<History> first_history_;
   std::atomic<std::uint64_t> first_run_{0};
   std::mutex log_mutex_;
   LogSink log_;  // empty once closed, as its node may be gone

@@ -514,12 +514,13 @@ std::shared_ptr<Store> open_routed(const DriverOptions& options, const LogSink& 
   // The recovery owns the pools, so they must not own it.
   const auto slot = std::make_shared<std::weak_ptr<MoveRecovery>>();
   DriverOptions of_first = options;
+  of_first.history = std::make_shared<History>();
   of_first.before_grant = [slot](Connection& db, std::uint64_t run) {
     if (const auto recovery = slot->lock()) recovery->compare_all(db, run);
   };
-  std::shared_ptr<Store> first = open_postgresql(std::move(of_first), log);
+  std::shared_ptr<Store> first = open_postgresql(of_first, log);
   if (first->describe().schema < 2) return first;  // opened read-only; it has no directory
-  auto pools = std::make_shared<Pools>(std::move(first), options, log);
+  auto pools = std::make_shared<Pools>(std::move(first), of_first.history, options, log);
   const auto routing = std::make_shared<Routing>(std::move(pools), options);
   const auto recovery = std::make_shared<MoveRecovery>(routing, options);
   *slot = recovery;
