@@ -26,7 +26,7 @@ struct LostMove {
   std::set<std::uint32_t> contested{};  // both copies may have writes that the other lacks
 };
 
-// If not, `find_lost_moves` can find no unused family.
+// Without a floor, `find_lost_moves` can find no unused family.
 bool has_epoch_floor(Connection& first);
 ArrivalsByType read_arrivals(Connection& added, const std::string& cluster);
 // Call it after `read_arrivals`, so that a cut-over between the two is not taken for a lost one.

@@ -107,8 +107,7 @@ void MoveRecovery::compare(Connection& first, std::uint64_t run, std::uint32_t n
         fields(move, move.contested.size()) +
             " error=the first database has lost their move, and its old copy may have been used; "
             "stop the nodes, keep the copy that has the newest rows, and replace the other "
-            "database "
-            "with `store restore --database`");
+            "database with `store restore --database`");
   }
 }
 
